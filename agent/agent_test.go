@@ -13,7 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/schedule"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 func check(t *testing.T, got []string, want ...string) {
@@ -52,7 +52,7 @@ jitter = "10m"`)
 // Two agents on one ledger: each firing runs once, on each target.
 func TestTwoAgents(t *testing.T) {
 	tasks := nightly(t, `cron = "10 * * * *"
-timezone = "UTC"`, orders, observe.Target{Name: "STOCK", Platform: observe.IBMi})
+timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 	folder := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		stations := []*station{{name: "a", book: open(t, folder), takes: time.Minute}, {name: "b", book: open(t, folder), takes: 90 * time.Second}}
@@ -231,7 +231,7 @@ timezone = "UTC"`)
 // once, that one later, and each has one.
 func TestOneOfTwoHeld(t *testing.T) {
 	tasks := nightly(t, `cron = "0 1 * * *"
-timezone = "UTC"`, orders, observe.Target{Name: "STOCK", Platform: observe.IBMi})
+timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 	s := &station{takes: time.Second}
 	night(t, tasks, s, func(t *testing.T, book *ledger.Ledger) {
 		time.AfterFunc(time.Hour-time.Second, func() {

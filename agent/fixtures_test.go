@@ -18,15 +18,15 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
-var orders = observe.Target{Name: "ORDERS", Platform: observe.IBMi}
+var orders = mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 
 // nightly gives the tasks of a policy "nightly" with one task "receivers", whose
 // schedule block is written out.
-func nightly(t *testing.T, schedule string, targets ...observe.Target) []Task {
+func nightly(t *testing.T, schedule string, targets ...mq.Target) []Task {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "nightly.hcl")
 	text := `policy "nightly" {
@@ -46,7 +46,7 @@ func nightly(t *testing.T, schedule string, targets ...observe.Target) []Task {
 		t.Fatal(err)
 	}
 	if len(targets) == 0 {
-		targets = []observe.Target{orders}
+		targets = []mq.Target{orders}
 	}
 	own, err := configuration.Find("nightly")
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -55,7 +55,7 @@ policy "late" {
     }
   }
 }
-`), []observe.Target{orders, {Name: "STOCK", Platform: observe.IBMi}})
+`), []mq.Target{orders, {Name: "STOCK", Platform: mq.IBMi}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/schedule"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -21,7 +21,7 @@ var (
 type Task struct {
 	Policy   policies.Policy   // with this task alone
 	Schedule policies.Schedule // the task's own, else the policy's
-	Targets  []observe.Target  // those that it matches; none: it never runs
+	Targets  []mq.Target       // those that it matches; none: it never runs
 
 	when schedule.Schedule
 }
@@ -31,7 +31,7 @@ type Task struct {
 //
 // It is ErrNoSchedule when there is none, ErrNoTarget when none matches a
 // target, and an error when two have one name: a firing is known by it.
-func Tasks(all []policies.Policy, targets []observe.Target) ([]Task, error) {
+func Tasks(all []policies.Policy, targets []mq.Target) ([]Task, error) {
 	var tasks []Task
 	names := make(map[string]policies.Place)
 	matched := false
@@ -62,7 +62,7 @@ func Tasks(all []policies.Policy, targets []observe.Target) ([]Task, error) {
 }
 
 // scheduled gives a task of a policy; false where it runs by hand only.
-func scheduled(p policies.Policy, t policies.Task, targets []observe.Target) (Task, bool, error) {
+func scheduled(p policies.Policy, t policies.Task, targets []mq.Target) (Task, bool, error) {
 	written := p.ScheduleOf(t)
 	if written == nil {
 		return Task{}, false, nil

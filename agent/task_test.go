@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -60,7 +60,7 @@ policy "hand" {
 // Each task has its own schedule, else the policy's, and nothing of both: the
 // one that watches does not apply.
 func TestTasks(t *testing.T) {
-	tasks, err := Tasks(loaded(t, site), []observe.Target{orders, {Name: "STOCK", Platform: observe.IBMi}})
+	tasks, err := Tasks(loaded(t, site), []mq.Target{orders, {Name: "STOCK", Platform: mq.IBMi}})
 	if err != nil || len(tasks) != 2 {
 		t.Fatalf("%d tasks, %v", len(tasks), err)
 	}
@@ -82,15 +82,15 @@ func TestTasksRefused(t *testing.T) {
 	own := loaded(t, site)
 	for name, c := range map[string]struct {
 		policies []policies.Policy
-		targets  []observe.Target
+		targets  []mq.Target
 		want     error
 		text     string
 	}{
-		"by hand only": {own[:1], []observe.Target{orders}, ErrNoSchedule, "docs/policies.md"},
-		"no policy":    {nil, []observe.Target{orders}, ErrNoSchedule, ""},
+		"by hand only": {own[:1], []mq.Target{orders}, ErrNoSchedule, "docs/policies.md"},
+		"no policy":    {nil, []mq.Target{orders}, ErrNoSchedule, ""},
 		"no target":    {own, nil, ErrNoTarget, ""},
-		"no match":     {own, []observe.Target{{Name: "QM1", Platform: observe.Multiplatforms}}, ErrNoTarget, ""},
-		"twice":        {append(own[1:], own[1:]...), []observe.Target{orders}, nil, "there are two tasks site/all, the other at "},
+		"no match":     {own, []mq.Target{{Name: "QM1", Platform: mq.Multiplatforms}}, ErrNoTarget, ""},
+		"twice":        {append(own[1:], own[1:]...), []mq.Target{orders}, nil, "there are two tasks site/all, the other at "},
 	} {
 		_, err := Tasks(c.policies, c.targets)
 		if err == nil || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {
@@ -102,7 +102,7 @@ func TestTasksRefused(t *testing.T) {
 // An expression that no reader of the configuration has checked is refused
 // with its place.
 func TestTasksUnchecked(t *testing.T) {
-	_, err := Tasks(loaded(t, strings.Replace(site, "*/15", "*/90", 1)), []observe.Target{orders})
+	_, err := Tasks(loaded(t, strings.Replace(site, "*/15", "*/90", 1)), []mq.Target{orders})
 	if err == nil || !strings.Contains(err.Error(), "site.hcl:") || !strings.Contains(err.Error(), "*/90") {
 		t.Error(err)
 	}

@@ -1,3 +1,3 @@
 package agent
 
-import _ "github.com/mqhk/mqhk/internal/testrun" // seeds rapid
+import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

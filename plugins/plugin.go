@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -49,15 +49,15 @@ type Description struct {
 	Name      string // as tasks name it
 	Version   string
 	Doc       string // one sentence
-	Platforms []observe.Platform
-	Languages []observe.Language // that its questions are in
-	Actions   []Kind             // that its plans may hold
-	Schema    schema.Schema      // of a task's config block
+	Platforms []mq.Platform
+	Languages []mq.Language // that its questions are in
+	Actions   []Kind        // that its plans may hold
+	Schema    schema.Schema // of a task's config block
 }
 
 // Host is what a plugin may use while it plans.
 type Host interface {
-	observe.Asker
+	mq.Asker
 	// Progress shows a person how far it is; total 0 means not known.
 	Progress(done, total int64, what string)
 	// Log gives a logger whose records arrive in the host with their level.
@@ -68,14 +68,14 @@ type Host interface {
 type Hands interface {
 	Host
 	// Do sends the action's own command, and no other.
-	Do(ctx context.Context, command Command) (observe.Answer, error)
+	Do(ctx context.Context, command Command) (mq.Answer, error)
 }
 
 // Request says what to plan.
 type Request struct {
 	Run, Task string
 	Round     int // 1 for the first plan of a run
-	Target    observe.Target
+	Target    mq.Target
 	Config    schema.Value
 	Promise   recovery.Promise
 	Store     string   // the task's store; empty: none
@@ -122,7 +122,7 @@ const (
 
 // Command is a text for a queue manager.
 type Command struct {
-	Language     observe.Language
+	Language     mq.Language
 	QueueManager string
 	Text         string
 }

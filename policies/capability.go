@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
 )
 
 // The kinds of action that a task may allow, as plugins.Kind spells them.
@@ -30,8 +30,8 @@ var kindWords = []string{AllowCommand, AllowArchive, AllowMarkArchived, AllowDel
 
 // Capability is one kind of action that a task allows its plugin to plan.
 type Capability struct {
-	Kind string       // one of the kinds above
-	Verb observe.Verb // of a command, as observe.Classify gives it; empty: of whatever is a change
+	Kind string        // one of the kinds above
+	Verb classify.Verb // of a command, as classify.Classify gives it; empty: of whatever is a change
 }
 
 // String gives the capability as the language writes it: "delete", or
@@ -57,7 +57,7 @@ func ParseCapability(text string) (Capability, error) {
 	case strings.TrimSpace(name) == "":
 		return Capability{}, errors.New(`a command has a name, as in "command:BACKUP CFSTRUCT"; "command" alone is whatever is a change`)
 	}
-	verb, err := observe.ChangeVerb(name)
+	verb, err := classify.ChangeVerb(name)
 	if err != nil {
 		return Capability{}, err
 	}
@@ -68,7 +68,7 @@ func ParseCapability(text string) (Capability, error) {
 type Capabilities []Capability
 
 // Commands gives the capabilities for the commands of these verbs.
-func Commands(verbs ...observe.Verb) Capabilities {
+func Commands(verbs ...classify.Verb) Capabilities {
 	list := make(Capabilities, len(verbs))
 	for i, verb := range verbs {
 		list[i] = Capability{AllowCommand, verb}

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
 )
 
 // What a task allows is what is written, in full and in one order; else what is
@@ -65,7 +65,7 @@ func capabilities() *rapid.Generator[Capability] {
 	return rapid.Custom(func(t *rapid.T) Capability {
 		c := Capability{Kind: rapid.SampledFrom(kindWords).Draw(t, "kind")}
 		if c.Kind == AllowCommand && rapid.Bool().Draw(t, "named") {
-			c.Verb = rapid.SampledFrom(observe.ChangeVerbs()).Draw(t, "verb")
+			c.Verb = rapid.SampledFrom(classify.ChangeVerbs()).Draw(t, "verb")
 		}
 		return c
 	})
@@ -112,7 +112,7 @@ func FuzzParseCapability(f *testing.F) {
 			}
 			return
 		}
-		if !slices.Contains(kindWords, c.Kind) || c.Verb != "" && (c.Kind != AllowCommand || !slices.Contains(observe.ChangeVerbs(), c.Verb)) {
+		if !slices.Contains(kindWords, c.Kind) || c.Verb != "" && (c.Kind != AllowCommand || !slices.Contains(classify.ChangeVerbs(), c.Verb)) {
 			t.Fatalf("%q is %v", text, c)
 		}
 	})

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/mqhk/mqhk/core/observe"
+
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -69,7 +70,7 @@ func TestLoadDefaults(t *testing.T) {
 func TestLoadTargetsAndStores(t *testing.T) {
 	c := loadValid(t)
 	orders, _ := c.Target("ORDERS")
-	want := observe.Target{Name: "ORDERS", Platform: observe.IBMi, Library: "QMORDERS", Zone: "Europe/Berlin"}
+	want := mq.Target{Name: "ORDERS", Platform: mq.IBMi, Library: "QMORDERS", Zone: "Europe/Berlin"}
 	if diff := cmp.Diff(want, orders.Target); diff != "" {
 		t.Errorf("target (-want +got):\n%s", diff)
 	}

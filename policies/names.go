@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // longestName is the length of the longest name of a policy, task or store.
@@ -39,11 +39,11 @@ func checkName(name string) string {
 }
 
 // checkManager tells what is wrong with the name of a queue manager.
-func checkManager(name string, platform observe.Platform) string {
+func checkManager(name string, platform mq.Platform) string {
 	switch {
-	case platform == observe.ZOS && !zosName.MatchString(name):
+	case platform == mq.ZOS && !zosName.MatchString(name):
 		return fmt.Sprintf("%q: on z/OS a queue manager has 1 to 4 characters A-Z, 0-9, $, #, @, the first no digit", name)
-	case platform == observe.ZOS:
+	case platform == mq.ZOS:
 		return ""
 	case len(name) > 48 || !managerName.MatchString(name):
 		return fmt.Sprintf("%q: a queue manager has 1 to 48 letters, digits, dots, underscores and percent signs, the first no dot", name)
@@ -52,10 +52,10 @@ func checkManager(name string, platform observe.Platform) string {
 }
 
 // platformWords are the words that begin a target pattern.
-var platformWords = []string{string(observe.IBMi), string(observe.Multiplatforms), string(observe.ZOS)}
+var platformWords = []string{string(mq.IBMi), string(mq.Multiplatforms), string(mq.ZOS)}
 
 // checkPattern tells what is wrong with a target pattern platform/name. Only
-// * is special, as [observe.Target.Matches] has it.
+// * is special, as [mq.Target.Matches] has it.
 func checkPattern(pattern string) string {
 	platform, name, ok := strings.Cut(pattern, "/")
 	if !ok || platform == "" || name == "" {
@@ -66,7 +66,7 @@ func checkPattern(pattern string) string {
 	}
 	if strings.Contains(platform, "*") {
 		for _, known := range platformWords {
-			if (observe.Target{Platform: observe.Platform(known)}).Matches([]string{platform + "/"}) {
+			if (mq.Target{Platform: mq.Platform(known)}).Matches([]string{platform + "/"}) {
 				return ""
 			}
 		}

@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/mqhk/mqhk/core/observe"
+
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Target is a queue manager or a queue-sharing group and how it is reached.
 type Target struct {
-	observe.Target
+	mq.Target
 	Connection *Connection // nil only for a group whose members have their own
 	At         Place
 }
@@ -32,14 +33,14 @@ func (r *reader) readManager(raw *hclsyntax.Block) {
 	t := Target{At: b.label(raw, 0)}
 	t.Name = b.labels[0]
 	b.require("platform", `write platform = "ibmi", "multiplatforms" or "zos"`)
-	t.Platform = observe.Platform(b.word("platform", platformWords...))
+	t.Platform = mq.Platform(b.word("platform", platformWords...))
 	if problem := checkManager(t.Name, t.Platform); problem != "" && (b.is("platform", textValue) || t.Name == "") {
 		r.ds.add(t.At, "not a queue manager", "%s", problem)
 	}
 	t.Library = b.text("library")
 	switch {
 	case !b.is("library", textValue):
-	case t.Platform != observe.IBMi:
+	case t.Platform != mq.IBMi:
 		r.ds.add(b.place("library"), "without effect", "only a queue manager on IBM i has a library")
 	case !libraryName.MatchString(t.Library):
 		r.ds.add(b.place("library"), "not a library", "%q: a library has 1 to 10 characters A-Z, 0-9, $, #, @, _ and dot", t.Library)
@@ -60,7 +61,7 @@ func (r *reader) readGroup(raw *hclsyntax.Block) {
 		return
 	}
 	t := Target{At: b.label(raw, 0)}
-	t.Name, t.Platform, t.Group = b.labels[0], observe.ZOS, true
+	t.Name, t.Platform, t.Group = b.labels[0], mq.ZOS, true
 	if !zosName.MatchString(t.Name) {
 		r.ds.add(t.At, "not a sharing group", "%q: a group has 1 to 4 characters A-Z, 0-9, $, #, @, the first no digit", t.Name)
 	}
@@ -81,7 +82,7 @@ func (r *reader) readGroup(raw *hclsyntax.Block) {
 func (r *reader) readMembers(b *block) []string {
 	var members []string
 	for _, v := range b.words("members") {
-		switch problem := checkManager(v.text, observe.ZOS); {
+		switch problem := checkManager(v.text, mq.ZOS); {
 		case v.kind != textValue:
 			continue
 		case problem != "":

@@ -1,3 +1,3 @@
 package policies
 
-import _ "github.com/mqhk/mqhk/internal/testrun" // seeds rapid
+import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -35,7 +35,7 @@ func TestTargetsShareTheEstate(t *testing.T) {
 	}
 	s.must(orders.Close())
 	s.must(pay.Close())
-	if _, err := reader.Ask(t.Context(), observe.Question{Language: observe.CL, QueueManager: "PAY", Text: "DSPJRNRCVA JRNRCV(QMPAY/AMQA000001)"}); err != nil {
+	if _, err := reader.Ask(t.Context(), mq.Question{Language: mq.CL, QueueManager: "PAY", Text: "DSPJRNRCVA JRNRCV(QMPAY/AMQA000001)"}); err != nil {
 		t.Error(err)
 	}
 	s.must(reader.Close())
@@ -68,11 +68,11 @@ func TestAskWhileItIsChanged(t *testing.T) {
 				return
 			}
 			for _, text := range []string{"QSYS2.JOURNAL_RECEIVER_INFO", "QSYS2.JOURNAL_INFO", "QSYS2.MESSAGE_QUEUE_INFO"} {
-				if _, err := r.Ask(t.Context(), observe.Question{Language: observe.SQL, QueueManager: name, Text: text}); err != nil {
+				if _, err := r.Ask(t.Context(), mq.Question{Language: mq.SQL, QueueManager: name, Text: text}); err != nil {
 					t.Errorf("%s: %v", text, err)
 				}
 			}
-			if _, err := r.Ask(t.Context(), observe.Question{Language: observe.HoldOn, QueueManager: name}); err != nil {
+			if _, err := r.Ask(t.Context(), mq.Question{Language: mq.HoldOn, QueueManager: name}); err != nil {
 				t.Error(err)
 			}
 			if err := r.Close(); err != nil {

@@ -9,7 +9,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -35,7 +35,7 @@ var ErrReadOnly = errors.New("this connection can only be read")
 
 // Reader asks one target questions until it is closed.
 type Reader interface {
-	observe.Asker
+	mq.Asker
 	io.Closer
 }
 
@@ -49,20 +49,20 @@ type Reader interface {
 // says why; the answer holds what the system said.
 type Writer interface {
 	// Do sends one command that changes something. What is no change
-	// ([observe.Classify]) is *observe.Refused, above all a release of log
+	// ([observe.Classify]) is *mq.Refused, above all a release of log
 	// pieces, however it is wrapped: that is for Remove. So is what is not aimed
 	// at the target's own objects ([Scope]).
-	Do(context.Context, plugins.Command) (observe.Answer, plugins.State, error)
+	Do(context.Context, plugins.Command) (mq.Answer, plugins.State, error)
 	// Remove deletes one segment, with the commands that a script shows. The
 	// caller has asked the guard, and calls Force before it believes it.
-	Remove(context.Context, Removal) (observe.Answer, plugins.State, error)
+	Remove(context.Context, Removal) (mq.Answer, plugins.State, error)
 	// Migrate has the system's storage manager move a segment off primary storage.
 	// Only z/OS supports it. The caller has asked the guard.
-	Migrate(ctx context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error)
+	Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error)
 	// MarkArchived tells the queue manager that a copy of a segment is kept, so
 	// that it may remove or reuse it (SET LOG ARCHIVED). The copy is durable
 	// before, and the caller has asked the guard.
-	MarkArchived(ctx context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error)
+	MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error)
 	// Force makes durable what Remove has let go: a power failure before it may
 	// undo the newest of that, and whoever recorded it as done was wrong.
 	Force(context.Context) error
@@ -76,7 +76,7 @@ type Writer interface {
 	Discard(ctx context.Context, id recovery.SegmentID, store Store) error
 	// Restore brings a segment back to where it was, from the content of a
 	// copy. Save and Restore begin with a Discard where it is needed.
-	Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (observe.Answer, error)
+	Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Answer, error)
 	io.Closer
 }
 
@@ -129,7 +129,7 @@ func (e *Timeout) Unwrap() error { return e.Err }
 type Scope interface {
 	// CheckScope returns an error unless c acts only on the target. library is the
 	// queue manager library on IBM i.
-	CheckScope(target observe.Target, library string, c plugins.Command) error
+	CheckScope(target mq.Target, library string, c plugins.Command) error
 }
 
 // Clock is the time of a simulated target, which passes only when it is advanced.
@@ -174,7 +174,7 @@ type beside interface{ LogHere(path string) string }
 // LogHere gives the path at which this machine has the log of a target, of which
 // the target tells the path. It is empty where the log is elsewhere, in a
 // container or in a transcript: then nobody knows what it lies beside.
-func (g Gate) LogHere(target observe.Target, path string) string {
+func (g Gate) LogHere(target mq.Target, path string) string {
 	dialer := g.dial[target.Name]
 	for {
 		switch d := dialer.(type) {
@@ -191,7 +191,7 @@ func (g Gate) LogHere(target observe.Target, path string) string {
 }
 
 // Reader opens a target for questions.
-func (g Gate) Reader(ctx context.Context, target observe.Target) (Reader, error) {
+func (g Gate) Reader(ctx context.Context, target mq.Target) (Reader, error) {
 	dialer, ok := g.dial[target.Name]
 	if !ok {
 		return nil, fmt.Errorf("target %s: there is no connection to it", target)
@@ -206,7 +206,7 @@ func (g Gate) Reader(ctx context.Context, target observe.Target) (Reader, error)
 // Writer opens a target for changes: ErrDryRun in a plan and before a mode is
 // known, whatever the connection could do. What the writer is told of another
 // target, and what is no change, never gets to the connection.
-func (g Gate) Writer(ctx context.Context, target observe.Target, scope Scope) (Writer, error) {
+func (g Gate) Writer(ctx context.Context, target mq.Target, scope Scope) (Writer, error) {
 	if g.mode != Apply {
 		return nil, fmt.Errorf("target %s: %w", target, ErrDryRun)
 	}

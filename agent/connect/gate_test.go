@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
@@ -21,7 +21,7 @@ type writer struct{ Writer }
 // Dry run means that nothing can change: no writer can be had in a plan, nor
 // before the mode is known, of any connection.
 func TestNoWriterInADryRun(t *testing.T) {
-	target := observe.Target{Name: "QM1", Platform: observe.IBMi}
+	target := mq.Target{Name: "QM1", Platform: mq.IBMi}
 	opened := 0
 	dial := map[string]Dialer{"QM1": able{&opened}}
 	for name, gate := range map[string]Gate{"zero": {}, "no mode": New(NoMode, dial), "plan": New(Plan, dial), "a mode of tomorrow": New(9, dial)} {
@@ -44,10 +44,10 @@ func TestTranscriptHasNoWriter(t *testing.T) {
 		t.Fatal(err)
 	}
 	gate := New(Apply, map[string]Dialer{"QM1": Transcript(script)})
-	if _, err := gate.Writer(t.Context(), observe.Target{Name: "QM1"}, anyScope{}); !errors.Is(err, ErrReadOnly) {
+	if _, err := gate.Writer(t.Context(), mq.Target{Name: "QM1"}, anyScope{}); !errors.Is(err, ErrReadOnly) {
 		t.Errorf("error %v, want ErrReadOnly", err)
 	}
-	if _, err := gate.Reader(t.Context(), observe.Target{Name: "QM2"}); err == nil || !strings.Contains(err.Error(), "QM2") {
+	if _, err := gate.Reader(t.Context(), mq.Target{Name: "QM2"}); err == nil || !strings.Contains(err.Error(), "QM2") {
 		t.Errorf("error %v, want one that names QM2", err)
 	}
 }

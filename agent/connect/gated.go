@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -19,7 +20,7 @@ var ErrElsewhere = errors.New("it belongs to another target")
 // and lets log pieces go by Remove alone, whatever the connection is.
 type gated struct {
 	Writer
-	target observe.Target
+	target mq.Target
 	scope  Scope
 	home   *home
 }
@@ -27,14 +28,14 @@ type gated struct {
 // Do lets changes through. Of the other classes a release is the one that
 // matters: DLTJRNRCV is sent for a segment that the guard has seen, or never. A
 // change has to be aimed at the target by what it says ([Scope]).
-func (g *gated) Do(ctx context.Context, c plugins.Command) (observe.Answer, plugins.State, error) {
-	class, _, err := observe.Classify(c.Language, c.Text)
+func (g *gated) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+	class, _, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case err != nil:
 		return refuse(c, err.Error())
-	case class == observe.Release:
+	case class == classify.Release:
 		return refuse(c, "it lets a log piece go, which only the action of a named segment does")
-	case class != observe.Change:
+	case class != classify.Change:
 		return refuse(c, "it is no change but "+class.String())
 	case !g.own(c.QueueManager):
 		return refuse(c, fmt.Sprintf("queue manager %q is not of the target %s", c.QueueManager, g.target))
@@ -42,7 +43,7 @@ func (g *gated) Do(ctx context.Context, c plugins.Command) (observe.Answer, plug
 	library, err := g.home.find(ctx)
 	switch {
 	case ctx.Err() != nil:
-		return observe.Answer{}, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, ctx.Err())
+		return mq.Answer{}, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, ctx.Err())
 	case err != nil:
 		return refuse(c, err.Error())
 	}
@@ -53,9 +54,9 @@ func (g *gated) Do(ctx context.Context, c plugins.Command) (observe.Answer, plug
 }
 
 // refuse says why a command was not sent.
-func refuse(c plugins.Command, why string) (observe.Answer, plugins.State, error) {
-	q := observe.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}
-	return observe.Answer{}, plugins.Failed, &observe.Refused{Question: q, Why: why}
+func refuse(c plugins.Command, why string) (mq.Answer, plugins.State, error) {
+	q := mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}
+	return mq.Answer{}, plugins.Failed, &mq.Refused{Question: q, Why: why}
 }
 
 // own tells whether a queue manager is the target, or a member of it.
@@ -71,23 +72,23 @@ func (g *gated) check(id recovery.SegmentID) error {
 	return nil
 }
 
-func (g *gated) Remove(ctx context.Context, r Removal) (observe.Answer, plugins.State, error) {
+func (g *gated) Remove(ctx context.Context, r Removal) (mq.Answer, plugins.State, error) {
 	if err := g.check(r.Segment); err != nil {
-		return observe.Answer{}, plugins.Failed, err
+		return mq.Answer{}, plugins.Failed, err
 	}
 	return g.Writer.Remove(ctx, r)
 }
 
-func (g *gated) Migrate(ctx context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
+func (g *gated) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
 	if err := g.check(id); err != nil {
-		return observe.Answer{}, plugins.Failed, err
+		return mq.Answer{}, plugins.Failed, err
 	}
 	return g.Writer.Migrate(ctx, id)
 }
 
-func (g *gated) MarkArchived(ctx context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
+func (g *gated) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
 	if err := g.check(id); err != nil {
-		return observe.Answer{}, plugins.Failed, err
+		return mq.Answer{}, plugins.Failed, err
 	}
 	return g.Writer.MarkArchived(ctx, id)
 }
@@ -106,9 +107,9 @@ func (g *gated) Discard(ctx context.Context, id recovery.SegmentID, store Store)
 	return g.Writer.Discard(ctx, id, store)
 }
 
-func (g *gated) Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (observe.Answer, error) {
+func (g *gated) Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Answer, error) {
 	if err := g.check(copied.Segment); err != nil {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
 	return g.Writer.Restore(ctx, copied, store, content)
 }

@@ -5,28 +5,28 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	observeibmi "github.com/mqhk/mqhk/core/observe/ibmi"
 )
 
 // home is the library of a target's queue manager, which a command has to be
 // aimed at. It is the configured one; else the system is asked, once.
 type home struct {
-	target observe.Target
+	target mq.Target
 	read   func(context.Context) (Reader, error)
 
 	turn    turn   // of who asks
 	library string // as it was learned; empty: not yet
 }
 
-func newHome(target observe.Target, read func(context.Context) (Reader, error)) *home {
+func newHome(target mq.Target, read func(context.Context) (Reader, error)) *home {
 	return &home{target: target, read: read, turn: newTurn()}
 }
 
 // find gives the library; empty on other platforms, which have none. The error
 // says why it can't be known.
 func (h *home) find(ctx context.Context) (string, error) {
-	if h.target.Platform != observe.IBMi || h.target.Library != "" {
+	if h.target.Platform != mq.IBMi || h.target.Library != "" {
 		return h.target.Library, nil
 	}
 	if err := h.turn.take(ctx); err != nil {

@@ -3,17 +3,17 @@ package connect
 import (
 	"context"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Hosted reaches a target that knows nothing of stores, holds, notes and
 // earlier runs: the host answers those questions itself. A transcript has its
 // own blocks for them.
-func Hosted(dialer Dialer, host observe.Asker) Dialer { return hosted{dialer, host} }
+func Hosted(dialer Dialer, host mq.Asker) Dialer { return hosted{dialer, host} }
 
 type hosted struct {
 	Dialer
-	host observe.Asker
+	host mq.Asker
 }
 
 // Reader opens the connection with the host beside it.
@@ -27,11 +27,11 @@ func (h hosted) Reader(ctx context.Context) (Reader, error) {
 
 type hostedReader struct {
 	Reader
-	host observe.Asker
+	host mq.Asker
 }
 
 // Ask asks the host what is its own, and the target everything else.
-func (r hostedReader) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (r hostedReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
 		return r.host.Ask(ctx, q)
 	}
@@ -40,7 +40,7 @@ func (r hostedReader) Ask(ctx context.Context, q observe.Question) (observe.Answ
 
 // Hosted tells whether the host itself answers for a target's stores, holds,
 // notes and earlier runs, or for its holds and notes beside others ([Beside]).
-func (g Gate) Hosted(target observe.Target) bool {
+func (g Gate) Hosted(target mq.Target) bool {
 	dialer := g.dial[target.Name]
 	if recording, ok := dialer.(*Recording); ok {
 		dialer = recording.dialer

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/mqhk/mqhk/core/cl"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -23,10 +23,10 @@ type sender interface {
 	// Where the job waits for a reply, or does not come back until the context
 	// ends, the sender ends the job and says *[Timeout]; the next command has a
 	// job of its own.
-	send(ctx context.Context, c plugins.Command) (observe.Answer, error)
+	send(ctx context.Context, c plugins.Command) (mq.Answer, error)
 	// sendLater is send for one of many commands, which may become durable as
 	// late as force returns.
-	sendLater(ctx context.Context, c plugins.Command) (observe.Answer, error)
+	sendLater(ctx context.Context, c plugins.Command) (mq.Answer, error)
 	force(ctx context.Context) error
 	// fetch reads a save file as it is. The length is exact.
 	fetch(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
@@ -53,9 +53,9 @@ func newIBMi(s sender) *ibmi { return &ibmi{s, newTurn()} }
 var _ Writer = (*ibmi)(nil)
 
 // Do sends one command, which the gate has seen. Changes of MQ are CL commands
-// too: another language is *observe.Refused.
-func (w *ibmi) Do(ctx context.Context, c plugins.Command) (observe.Answer, plugins.State, error) {
-	if c.Language != observe.CL {
+// too: another language is *mq.Refused.
+func (w *ibmi) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+	if c.Language != mq.CL {
 		return refuse(c, "IBM i is changed by CL commands")
 	}
 	return w.once(ctx, c, w.send)
@@ -63,23 +63,23 @@ func (w *ibmi) Do(ctx context.Context, c plugins.Command) (observe.Answer, plugi
 
 // Remove sends DLTJRNRCV. A receiver that was never saved, and may not go so,
 // has the job wait for a reply (CPA7025) until it is ended (case 6).
-func (w *ibmi) Remove(ctx context.Context, r Removal) (observe.Answer, plugins.State, error) {
+func (w *ibmi) Remove(ctx context.Context, r Removal) (mq.Answer, plugins.State, error) {
 	c, err := DeleteReceiver(r.Segment, r.Unsaved)
 	if err != nil {
-		return observe.Answer{}, plugins.Failed, err
+		return mq.Answer{}, plugins.Failed, err
 	}
 	return w.once(ctx, c, w.sendLater)
 }
 
 // Migrate fails: only z/OS migrates segments.
-func (w *ibmi) Migrate(_ context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
-	return observe.Answer{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
+func (w *ibmi) Migrate(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+	return mq.Answer{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
 // MarkArchived fails: a queue manager on IBM i waits for no such word
 // (SET LOG is not valid there).
-func (w *ibmi) MarkArchived(_ context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
-	return observe.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: a queue manager on IBM i does not wait for that", id)
+func (w *ibmi) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+	return mq.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: a queue manager on IBM i does not wait for that", id)
 }
 
 // Force waits until the system has made durable what it deleted.
@@ -92,9 +92,9 @@ func (w *ibmi) Force(ctx context.Context) error {
 }
 
 // once sends one command when it is its turn.
-func (w *ibmi) once(ctx context.Context, c plugins.Command, send func(context.Context, plugins.Command) (observe.Answer, error)) (observe.Answer, plugins.State, error) {
+func (w *ibmi) once(ctx context.Context, c plugins.Command, send func(context.Context, plugins.Command) (mq.Answer, error)) (mq.Answer, plugins.State, error) {
 	if err := w.begin(ctx); err != nil {
-		return observe.Answer{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Answer{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer w.turn.give()
 	answer, err := send(ctx, c)

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -52,7 +52,7 @@ func (w *ibmi) Save(ctx context.Context, id recovery.SegmentID, store Store) (Co
 
 // create makes the save file. One that is there (CPF7010) is what a killed run
 // has left, since nobody else gives such names: it goes first.
-func (w *ibmi) create(ctx context.Context, s SaveFile) (observe.Answer, error) {
+func (w *ibmi) create(ctx context.Context, s SaveFile) (mq.Answer, error) {
 	answer, err := w.send(ctx, s.Create)
 	if !refused(err, "CPF7010") {
 		return answer, err
@@ -128,13 +128,13 @@ func (w *ibmi) Discard(ctx context.Context, id recovery.SegmentID, store Store) 
 // Restore sends the copy into a save file and restores the receiver from it.
 // Of several the newest goes first: it joins the chain, and the one before it
 // then joins there (reference, IBM i 5). The answer is that of RSTOBJ.
-func (w *ibmi) Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (observe.Answer, error) {
+func (w *ibmi) Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Answer, error) {
 	s, err := SaveFileFor(copied.Segment, store)
 	if err == nil {
 		err = w.begin(ctx)
 	}
 	if err != nil {
-		return observe.Answer{}, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
+		return mq.Answer{}, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
 	}
 	defer w.turn.give()
 	if answer, err := w.create(ctx, s); err != nil {
@@ -148,9 +148,9 @@ func (w *ibmi) Restore(ctx context.Context, copied recovery.Copy, store Store, c
 }
 
 // restored fills the save file from the copy, and the library from the file.
-func (w *ibmi) restored(ctx context.Context, s SaveFile, content io.Reader) (observe.Answer, error) {
+func (w *ibmi) restored(ctx context.Context, s SaveFile, content io.Reader) (mq.Answer, error) {
 	if err := w.put(ctx, s.Restore.QueueManager, s.file, content); err != nil {
-		return observe.Answer{}, fmt.Errorf("sending the copy into save file %s: %w", s.file, err)
+		return mq.Answer{}, fmt.Errorf("sending the copy into save file %s: %w", s.file, err)
 	}
 	answer, err := w.send(ctx, s.Restore)
 	switch {

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 func command(name, text string) plugins.Command {
-	return plugins.Command{Language: observe.CL, QueueManager: name, Text: text}
+	return plugins.Command{Language: mq.CL, QueueManager: name, Text: text}
 }
 
 // A release is refused however it is wrapped, and so are commands that only a
@@ -55,8 +55,8 @@ func TestOnlyChangesAreSent(t *testing.T) {
 	}
 	commands := []plugins.Command{
 		command("PAY", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"), // another target's
-		{Language: observe.MQSC, QueueManager: "ORDERS", Text: "ALTER QMGR LOGGEREV(ENABLED)"},
-		{Language: observe.SQL, QueueManager: "ORDERS", Text: "QSYS2.QCMDEXC COMMAND='DLTJRNRCV'"},
+		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "ALTER QMGR LOGGEREV(ENABLED)"},
+		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.QCMDEXC COMMAND='DLTJRNRCV'"},
 		{Language: "", QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)"},
 	}
 	for _, text := range texts {
@@ -65,7 +65,7 @@ func TestOnlyChangesAreSent(t *testing.T) {
 	before := s.digest()
 	for _, c := range commands {
 		answer, state, err := w.Do(t.Context(), c)
-		if !errors.As(err, new(*observe.Refused)) || state != plugins.Failed || len(answer.Body) > 0 {
+		if !errors.As(err, new(*mq.Refused)) || state != plugins.Failed || len(answer.Body) > 0 {
 			t.Errorf("%s %q: state %s, error %v, answer %q", c.Language, c.Text, state, err, answer.Body)
 		}
 	}
@@ -96,7 +96,7 @@ func TestOnlyItsOwnSegments(t *testing.T) {
 
 // A member of a group is changed through the group's writer.
 func TestMembersAreTheTargets(t *testing.T) {
-	g := &gated{target: observe.Target{Name: "QSG1", Group: true, Members: []string{"QM01", "QM02"}}}
+	g := &gated{target: mq.Target{Name: "QSG1", Group: true, Members: []string{"QM01", "QM02"}}}
 	for name, want := range map[string]bool{"QSG1": true, "QM02": true, "QM03": false, "qm01": false, "": false} {
 		if g.own(name) != want {
 			t.Errorf("%q: %v", name, !want)

@@ -5,21 +5,21 @@ import (
 	"io"
 	"sync"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
 // Recording passes on what a dialer's first reader answers, and keeps it.
 type Recording struct {
 	dialer Dialer
-	target observe.Target
+	target mq.Target
 
 	mu       sync.Mutex
 	recorder *transcript.Recorder
 }
 
 // Record makes a dialer that keeps what one target is asked.
-func Record(dialer Dialer, target observe.Target) *Recording {
+func Record(dialer Dialer, target mq.Target) *Recording {
 	return &Recording{dialer: dialer, target: target}
 }
 
@@ -32,7 +32,7 @@ func (r *Recording) Reader(ctx context.Context) (Reader, error) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.recorder = transcript.NewRecorder(reader, []observe.Target{r.target})
+	r.recorder = transcript.NewRecorder(reader, []mq.Target{r.target})
 	return recordedReader{r.recorder, reader}, nil
 }
 
@@ -50,6 +50,6 @@ func (r *Recording) Transcript() *transcript.Transcript {
 }
 
 type recordedReader struct {
-	observe.Asker
+	mq.Asker
 	io.Closer
 }

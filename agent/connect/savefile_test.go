@@ -12,8 +12,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/cl"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -52,7 +53,7 @@ func TestSaveFileTexts(t *testing.T) {
 		if err != nil || text.Text != test.want {
 			t.Errorf("%s: %v, want %q", s.Create.Text, err, test.want)
 		}
-		if class, _, err := observe.Classify(observe.CL, s.Create.Text); class != observe.Change || err != nil {
+		if class, _, err := classify.Classify(mq.CL, s.Create.Text); class != classify.Change || err != nil {
 			t.Errorf("%s: %s, %v", s.Create.Text, class, err)
 		}
 	}
@@ -74,29 +75,29 @@ func (s *shelf) next() bool {
 	return failed
 }
 
-func (s *shelf) send(_ context.Context, c plugins.Command) (observe.Answer, error) {
+func (s *shelf) send(_ context.Context, c plugins.Command) (mq.Answer, error) {
 	command, err := cl.Parse(c.Text)
 	if err != nil {
 		s.t.Fatalf("%q: %v", c.Text, err)
 	}
 	if s.next() {
-		return observe.Answer{}, errors.New("the connection is gone")
+		return mq.Answer{}, errors.New("the connection is gone")
 	}
 	file, _ := command.Get("FILE")
 	switch there := s.files[file.Text]; {
 	case command.Name == "CRTSAVF" && there:
-		return observe.Answer{}, &MessageError{ID: "CPF7010", What: c.Text}
+		return mq.Answer{}, &MessageError{ID: "CPF7010", What: c.Text}
 	case command.Name == "CRTSAVF":
 		s.files[file.Text] = true
 	case command.Name == "DLTF" && !there:
-		return observe.Answer{}, &MessageError{ID: "CPF2105", What: c.Text}
+		return mq.Answer{}, &MessageError{ID: "CPF2105", What: c.Text}
 	case command.Name == "DLTF":
 		delete(s.files, file.Text)
 	}
-	return observe.Answer{}, nil
+	return mq.Answer{}, nil
 }
 
-func (s *shelf) sendLater(ctx context.Context, c plugins.Command) (observe.Answer, error) {
+func (s *shelf) sendLater(ctx context.Context, c plugins.Command) (mq.Answer, error) {
 	return s.send(ctx, c)
 }
 func (s *shelf) force(context.Context) error { return nil }

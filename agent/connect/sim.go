@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 )
 
@@ -53,15 +53,15 @@ type looking struct {
 
 // Ask asks the simulated system. What the host knows is not there: [Hosted]
 // adds it.
-func (l *looking) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (l *looking) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if !q.Language.OfHost() {
 		return l.estate.AskAs(ctx, l.user, q)
 	}
 	if err := l.held.turn.take(ctx); err != nil {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
 	defer l.held.turn.give()
-	return observe.Answer{At: l.estate.Now()}, nil
+	return mq.Answer{At: l.estate.Now()}, nil
 }
 
 // Close closes the reader, once.

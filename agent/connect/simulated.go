@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/mqhk/mqhk/core/cl"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	machine "github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
@@ -47,11 +47,11 @@ func (s *simulated) begin(ctx context.Context) (*sim.Estate, error) {
 	return s.held.estate, nil
 }
 
-func (s *simulated) send(ctx context.Context, c plugins.Command) (observe.Answer, error) {
+func (s *simulated) send(ctx context.Context, c plugins.Command) (mq.Answer, error) {
 	return s.give(ctx, c, (*sim.Estate).CL)
 }
 
-func (s *simulated) sendLater(ctx context.Context, c plugins.Command) (observe.Answer, error) {
+func (s *simulated) sendLater(ctx context.Context, c plugins.Command) (mq.Answer, error) {
 	return s.give(ctx, c, (*sim.Estate).CLLater)
 }
 
@@ -65,14 +65,14 @@ func (s *simulated) force(ctx context.Context) error {
 }
 
 // give carries out a command in one of the estate's two ways.
-func (s *simulated) give(ctx context.Context, c plugins.Command, cl func(*sim.Estate, context.Context, string, *os400.Job, string) (machine.Result, error)) (observe.Answer, error) {
+func (s *simulated) give(ctx context.Context, c plugins.Command, cl func(*sim.Estate, context.Context, string, *os400.Job, string) (machine.Result, error)) (mq.Answer, error) {
 	estate, err := s.begin(ctx)
 	if err != nil {
-		return observe.Answer{}, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Answer{}, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer s.held.turn.give()
 	result, err := cl(estate, ctx, c.QueueManager, s.job, c.Text)
-	answer := observe.Answer{Body: []byte(result.String()), At: estate.Now()}
+	answer := mq.Answer{Body: []byte(result.String()), At: estate.Now()}
 	var waiting *os400.Waiting
 	var escape *os400.Error
 	switch {
@@ -150,7 +150,7 @@ func (s *simulated) associate(ctx context.Context, queueManager string) error {
 		return fmt.Errorf("associating: %w: %q", sim.ErrNoManager, queueManager)
 	}
 	text := "CHGJRN JRN(" + manager.Journal().String() + ") JRNRCV(*ASSOC)"
-	_, err = s.send(ctx, plugins.Command{Language: observe.CL, QueueManager: queueManager, Text: text})
+	_, err = s.send(ctx, plugins.Command{Language: mq.CL, QueueManager: queueManager, Text: text})
 	return err
 }
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/cl"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -44,20 +44,20 @@ func DeleteReceiver(id recovery.SegmentID, unsaved bool) (plugins.Command, error
 }
 
 func statement(id recovery.SegmentID, command cl.Command) plugins.Command {
-	return plugins.Command{Language: observe.CL, QueueManager: id.QueueManager, Text: command.String()}
+	return plugins.Command{Language: mq.CL, QueueManager: id.QueueManager, Text: command.String()}
 }
 
 // MarkArchivedStatement gives what tells a queue manager that a copy of an
 // extent is kept. It is for an S file: R names are refused by the queue manager
 // too.
 func MarkArchivedStatement(id recovery.SegmentID) (plugins.Command, error) {
-	kind, _, err := observe.ParseExtent(id.Name)
-	if err == nil && kind != observe.LogExtent {
+	kind, _, err := mq.ParseExtent(id.Name)
+	if err == nil && kind != mq.LogExtent {
 		err = fmt.Errorf("%s is kept by the queue manager for reuse", id.Name)
 	}
 	if err != nil {
 		return plugins.Command{}, fmt.Errorf("there is nothing to report of it: %w", err)
 	}
 	command := mqsc.Command{Verb: "SET", Params: []mqsc.Param{{Keyword: "LOG"}, {Keyword: "ARCHIVED", Values: []string{strings.ToUpper(id.Name)}}}}
-	return plugins.Command{Language: observe.MQSC, QueueManager: id.QueueManager, Text: command.String()}, nil
+	return plugins.Command{Language: mq.MQSC, QueueManager: id.QueueManager, Text: command.String()}, nil
 }

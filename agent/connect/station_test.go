@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -87,8 +87,8 @@ func (s *station) on(do func(*sim.Estate)) {
 	s.must(e.Close(s.t.Context()))
 }
 
-func (s *station) target(name string) observe.Target {
-	return observe.Target{Name: name, Platform: observe.IBMi, Library: "QM" + name}
+func (s *station) target(name string) mq.Target {
+	return mq.Target{Name: name, Platform: mq.IBMi, Library: "QM" + name}
 }
 
 // writer opens a target to be changed until the test ends.
@@ -105,11 +105,11 @@ func (s *station) writer(name string) Writer {
 }
 
 // ask asks a target, beside whoever changes it.
-func (s *station) ask(name string, language observe.Language, text string) string {
+func (s *station) ask(name string, language mq.Language, text string) string {
 	s.t.Helper()
 	r, err := s.gate.Reader(s.t.Context(), s.target(name))
 	s.must(err)
-	answer, err := r.Ask(s.t.Context(), observe.Question{Language: language, QueueManager: name, Text: text})
+	answer, err := r.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: name, Text: text})
 	s.must(err)
 	s.must(r.Close())
 	return string(answer.Body)
@@ -119,7 +119,7 @@ func (s *station) ask(name string, language observe.Language, text string) strin
 // digit of their names and the first letter of their status.
 func (s *station) receivers(name string) string {
 	s.t.Helper()
-	text := s.ask(name, observe.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QM"+name+"'")
+	text := s.ask(name, mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QM"+name+"'")
 	rows, err := csv.NewReader(strings.NewReader(text)).ReadAll()
 	s.must(err)
 	column, status := slices.Index(rows[0], "JOURNAL_RECEIVER_NAME"), slices.Index(rows[0], "STATUS")
@@ -178,4 +178,4 @@ func (s *station) keep(w Writer, id recovery.SegmentID) []byte {
 // anyScope accepts every command. Scope rules are tested with the drivers.
 type anyScope struct{}
 
-func (anyScope) CheckScope(observe.Target, string, plugins.Command) error { return nil }
+func (anyScope) CheckScope(mq.Target, string, plugins.Command) error { return nil }

@@ -3,7 +3,7 @@ package connect
 import (
 	"context"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
@@ -20,6 +20,6 @@ func (r recorded) Reader(context.Context) (Reader, error) {
 func (r recorded) Writer(context.Context) (Writer, error) { return nil, ErrReadOnly }
 
 // player is a reader that has nothing to close.
-type player struct{ observe.Asker }
+type player struct{ mq.Asker }
 
 func (player) Close() error { return nil }

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -22,14 +22,14 @@ var ErrNoStores = errors.New("stores do not hold z/OS archive logs; DFSMShsm mig
 // DeleteDataSet returns the IDCAMS statement that deletes an archive log.
 func DeleteDataSet(id recovery.SegmentID, migrated bool) (plugins.Command, error) {
 	text, err := idcams.Delete(id.Name, migrated)
-	return plugins.Command{Language: observe.IDCAMS, QueueManager: id.QueueManager, Text: text}, err
+	return plugins.Command{Language: mq.IDCAMS, QueueManager: id.QueueManager, Text: text}, err
 }
 
 // MigrateDataSet returns the TSO command that migrates an archive log. With WAIT,
 // the reply reports the result of the migration.
 func MigrateDataSet(id recovery.SegmentID) (plugins.Command, error) {
 	name, err := idcams.Quote(id.Name)
-	return plugins.Command{Language: observe.TSO, QueueManager: id.QueueManager, Text: "HMIGRATE " + name + " WAIT"}, err
+	return plugins.Command{Language: mq.TSO, QueueManager: id.QueueManager, Text: "HMIGRATE " + name + " WAIT"}, err
 }
 
 // submitter sends commands to z/OS, one at a time.
@@ -37,7 +37,7 @@ type submitter interface {
 	// submit returns the reply, also to a rejected command. The error wraps
 	// ErrNotSent if the command was not sent; after any other error the outcome is
 	// unknown.
-	submit(context.Context, plugins.Command) (observe.Answer, error)
+	submit(context.Context, plugins.Command) (mq.Answer, error)
 	io.Closer
 }
 
@@ -46,34 +46,34 @@ type zosWriter struct{ submitter }
 
 // Do sends an MQSC command. Done means that the command was accepted; an
 // asynchronous command such as BACKUP CFSTRUCT can still fail.
-func (w zosWriter) Do(ctx context.Context, c plugins.Command) (observe.Answer, plugins.State, error) {
-	if c.Language != observe.MQSC {
+func (w zosWriter) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+	if c.Language != mq.MQSC {
 		return refuse(c, "only MQSC commands can be sent to z/OS")
 	}
 	return w.send(ctx, c, checkMQSC)
 }
 
 // Remove deletes an archive log data set.
-func (w zosWriter) Remove(ctx context.Context, r Removal) (observe.Answer, plugins.State, error) {
+func (w zosWriter) Remove(ctx context.Context, r Removal) (mq.Answer, plugins.State, error) {
 	c, err := DeleteDataSet(r.Segment, r.Migrated)
 	if err != nil {
-		return observe.Answer{}, plugins.Failed, err
+		return mq.Answer{}, plugins.Failed, err
 	}
 	return w.send(ctx, c, checkIDCAMS)
 }
 
 // Migrate has DFSMShsm migrate an archive log data set.
-func (w zosWriter) Migrate(ctx context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
+func (w zosWriter) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
 	c, err := MigrateDataSet(id)
 	if err != nil {
-		return observe.Answer{}, plugins.Failed, err
+		return mq.Answer{}, plugins.Failed, err
 	}
 	return w.send(ctx, c, checkHSM)
 }
 
 // send submits a command. check returns nil if the reply reports success, a
 // *MessageError if it reports failure, and another error if it reports neither.
-func (w zosWriter) send(ctx context.Context, c plugins.Command, check func(command string, reply []byte) error) (observe.Answer, plugins.State, error) {
+func (w zosWriter) send(ctx context.Context, c plugins.Command, check func(command string, reply []byte) error) (mq.Answer, plugins.State, error) {
 	answer, err := w.submit(ctx, c)
 	if err == nil {
 		err = check(c.Text, answer.Body)
@@ -142,8 +142,8 @@ func (zosWriter) Force(context.Context) error { return nil }
 func (zosWriter) Discard(context.Context, recovery.SegmentID, Store) error { return nil }
 
 // MarkArchived fails: SET LOG has no ARCHIVED parameter on z/OS.
-func (zosWriter) MarkArchived(_ context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
-	return observe.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
+func (zosWriter) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+	return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
 }
 
 // Save fails with [ErrNoStores].
@@ -152,6 +152,6 @@ func (zosWriter) Save(context.Context, recovery.SegmentID, Store) (Content, erro
 }
 
 // Restore fails with [ErrNoStores].
-func (zosWriter) Restore(context.Context, recovery.Copy, Store, io.Reader) (observe.Answer, error) {
-	return observe.Answer{}, ErrNoStores
+func (zosWriter) Restore(context.Context, recovery.Copy, Store, io.Reader) (mq.Answer, error) {
+	return mq.Answer{}, ErrNoStores
 }

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/plugins"
@@ -50,14 +50,14 @@ func (s *zosSession) lock(ctx context.Context) error {
 	return nil
 }
 
-func (s *zosSession) submit(ctx context.Context, c plugins.Command) (observe.Answer, error) {
+func (s *zosSession) submit(ctx context.Context, c plugins.Command) (mq.Answer, error) {
 	if err := s.lock(ctx); err != nil {
-		return observe.Answer{}, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, err)
+		return mq.Answer{}, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, err)
 	}
 	defer s.held.turn.give()
-	answer, err := s.estate.Submit(ctx, observe.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text})
+	answer, err := s.estate.Submit(ctx, mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text})
 	switch {
-	case errors.Is(err, sim.ErrNoManager), errors.As(err, new(*observe.NotAnswered)), errors.Is(err, engine.ErrStopped):
+	case errors.Is(err, sim.ErrNoManager), errors.As(err, new(*mq.NotAnswered)), errors.Is(err, engine.ErrStopped):
 		return answer, fmt.Errorf("%s: %w: %w", c.Text, ErrNotSent, err)
 	case err != nil:
 		return answer, fmt.Errorf("%s: %w", c.Text, err)

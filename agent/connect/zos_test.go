@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -20,9 +20,9 @@ type cannedReply struct {
 	sent string
 }
 
-func (c *cannedReply) submit(_ context.Context, command plugins.Command) (observe.Answer, error) {
+func (c *cannedReply) submit(_ context.Context, command plugins.Command) (mq.Answer, error) {
 	c.sent = command.Text
-	return observe.Answer{Body: []byte(c.body)}, c.err
+	return mq.Answer{Body: []byte(c.body)}, c.err
 }
 
 func TestZOSOutcomeComesFromTheReply(t *testing.T) {
@@ -61,7 +61,7 @@ func TestZOSOutcomeComesFromTheReply(t *testing.T) {
 			var err error
 			switch {
 			case test.command == backup:
-				_, state, err = w.Do(t.Context(), plugins.Command{Language: observe.MQSC, QueueManager: "QM01", Text: backup})
+				_, state, err = w.Do(t.Context(), plugins.Command{Language: mq.MQSC, QueueManager: "QM01", Text: backup})
 			case strings.HasPrefix(test.command, "DELETE"):
 				_, state, err = w.Remove(t.Context(), Removal{Segment: id, Migrated: test.command == removeMigrated})
 			default:

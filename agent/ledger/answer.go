@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -25,20 +27,20 @@ var (
 const maxPoints = 500
 
 // Ask answers HOLD, NOTE and HISTORY about a target, as CSV with a header, and
-// so makes the ledger an observe.Asker. Any other question is
-// observe.NotAnswered.
-func (l *Ledger) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+// so makes the ledger an mq.Asker. Any other question is
+// mq.NotAnswered.
+func (l *Ledger) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	var columns []string
 	var lines [][]string
 	var err error
-	switch text, parts := observe.Fold(q.Text), q.Selections(); {
-	case q.Language == observe.HoldOn && text == observe.Fold(observe.HoldsQuestion):
+	switch text, parts := classify.Fold(q.Text), q.Selections(); {
+	case q.Language == mq.HoldOn && text == classify.Fold(observe.HoldsQuestion):
 		columns = holdColumns
 		lines, err = l.holdLines(ctx, q.QueueManager)
-	case q.Language == observe.Note && text == observe.Fold(observe.NotesQuestion):
+	case q.Language == mq.Note && text == classify.Fold(observe.NotesQuestion):
 		columns = noteColumns
 		lines, err = l.noteLines(ctx, q.QueueManager)
-	case q.Language == observe.History && text == observe.Fold(observe.SegmentsQuestion):
+	case q.Language == mq.History && text == classify.Fold(observe.SegmentsQuestion):
 		columns = historyColumns
 		if lines, err = l.historyLines(ctx, q.QueueManager); err == nil {
 			var samples [][]string
@@ -49,17 +51,17 @@ func (l *Ledger) Ask(ctx context.Context, q observe.Question) (observe.Answer, e
 		columns = historyColumns
 		lines, err = l.selectedLines(ctx, q.QueueManager, parts)
 	default:
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
 	if err != nil {
-		return observe.Answer{}, fmt.Errorf("answering %s: %w", q, err)
+		return mq.Answer{}, fmt.Errorf("answering %s: %w", q, err)
 	}
 	var body bytes.Buffer
 	w := csv.NewWriter(&body)
 	if err := w.WriteAll(append([][]string{columns}, lines...)); err != nil {
-		return observe.Answer{}, fmt.Errorf("answering %s: %w", q, err)
+		return mq.Answer{}, fmt.Errorf("answering %s: %w", q, err)
 	}
-	return observe.Answer{Body: body.Bytes()}, nil
+	return mq.Answer{Body: body.Bytes()}, nil
 }
 
 func (l *Ledger) holdLines(ctx context.Context, target string) ([][]string, error) {

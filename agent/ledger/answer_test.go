@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -20,9 +21,9 @@ import (
 func ask(tb interface {
 	Helper()
 	Fatal(args ...any)
-}, l *Ledger, language observe.Language, text string) string {
+}, l *Ledger, language mq.Language, text string) string {
 	tb.Helper()
-	answer, err := l.Ask(context.Background(), observe.Question{Language: language, QueueManager: "ORDERS", Text: text})
+	answer, err := l.Ask(context.Background(), mq.Question{Language: language, QueueManager: "ORDERS", Text: text})
 	must(tb, err)
 	return string(answer.Body)
 }
@@ -49,25 +50,25 @@ func TestAnswers(t *testing.T) {
 		Points:   []SeenPoint{{recovery.Restart, "QMORDERS", "AMQA000010", "2026-05-27 17.20.11"}, {Kind: recovery.UnitOfWork, Segment: "AMQA000009"}},
 	}))
 	for _, test := range []struct {
-		language   observe.Language
+		language   mq.Language
 		text, want string
 	}{
-		{observe.HoldOn, "holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" +
+		{mq.HoldOn, "holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" +
 			"2,2026-05-01T02:00:00Z,,,,\"case 4711, \"\"urgent\"\"\"\n3,2026-05-01T02:00:00Z,2026-05-01T03:00:00Z,QMORDERS,AMQA000006,restored\n"},
-		{observe.Note, "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n4,2026-05-01T02:00:00Z,saved,QMORDERS,AMQA000008,,BRMS nightly\n"},
-		{observe.History, "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION\n" +
+		{mq.Note, "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n4,2026-05-01T02:00:00Z,saved,QMORDERS,AMQA000008,,BRMS nightly\n"},
+		{mq.History, "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION\n" +
 			"2026-05-01T02:00:00Z,unneeded,QMORDERS,AMQA000006,\n2026-05-01T02:00:00Z,restart,QMORDERS,AMQA000010,2026-05-27 17.20.11\n"},
 	} {
 		if got := ask(t, l, test.language, test.text); got != test.want {
 			t.Errorf("%s:\n%s, want\n%s", test.language, got, test.want)
 		}
 	}
-	for _, q := range []observe.Question{
-		{Language: observe.Store, QueueManager: "ORDERS", Text: "manifests"},
-		{Language: observe.HoldOn, QueueManager: "ORDERS", Text: "hold"},
-		{Language: observe.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"},
+	for _, q := range []mq.Question{
+		{Language: mq.Store, QueueManager: "ORDERS", Text: "manifests"},
+		{Language: mq.HoldOn, QueueManager: "ORDERS", Text: "hold"},
+		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"},
 	} {
-		if _, err := l.Ask(ctx, q); !errors.As(err, new(*observe.NotAnswered)) {
+		if _, err := l.Ask(ctx, q); !errors.As(err, new(*mq.NotAnswered)) {
 			t.Errorf("%s: %v", q, err)
 		}
 	}
@@ -76,7 +77,7 @@ func TestAnswers(t *testing.T) {
 // unneeded gives the segments of HISTORY that have no need, with their days.
 func unneeded(t *testing.T, l *Ledger) string {
 	t.Helper()
-	table, err := observe.ReadTable([]byte(ask(t, l, observe.History, observe.SegmentsQuestion)))
+	table, err := mq.ReadTable([]byte(ask(t, l, mq.History, observe.SegmentsQuestion)))
 	must(t, err)
 	var all []string
 	for _, row := range table.Rows() {
@@ -135,7 +136,7 @@ func TestPointsMove(t *testing.T) {
 		}))
 	}
 	var got []string
-	table, err := observe.ReadTable([]byte(ask(t, l, observe.History, observe.SegmentsQuestion)))
+	table, err := mq.ReadTable([]byte(ask(t, l, mq.History, observe.SegmentsQuestion)))
 	must(t, err)
 	for _, row := range table.Rows() {
 		got = append(got, row.Text("SEGMENT")+row.Text("AT")[8:10])
@@ -173,12 +174,12 @@ func TestSightingOf(t *testing.T) {
 // withLedger asks the ledger what it answers and a transcript the rest.
 type withLedger struct {
 	ledger *Ledger
-	rest   observe.Asker
+	rest   mq.Asker
 }
 
-func (w withLedger) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (w withLedger) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	answer, err := w.ledger.Ask(ctx, q)
-	if errors.As(err, new(*observe.NotAnswered)) {
+	if errors.As(err, new(*mq.NotAnswered)) {
 		return w.rest.Ask(ctx, q)
 	}
 	return answer, err
@@ -190,8 +191,8 @@ func TestObserveReadsIt(t *testing.T) {
 	ctx := context.Background()
 	text, err := transcript.Open("../../core/transcript/testdata/orders.mqt")
 	must(t, err)
-	target := observe.Target{Name: "ORDERS", Platform: observe.IBMi}
-	read := func(asker observe.Asker) ibmi.JournalFacts {
+	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
+	read := func(asker mq.Asker) ibmi.JournalFacts {
 		t.Helper()
 		facts, err := ibmi.ReadJournal(ctx, asker, target)
 		must(t, err)
@@ -240,7 +241,7 @@ func TestReasonsComeBack(t *testing.T) {
 		if err != nil {
 			return
 		}
-		table, err := observe.ReadTable([]byte(ask(t, l, observe.HoldOn, observe.HoldsQuestion)))
+		table, err := mq.ReadTable([]byte(ask(t, l, mq.HoldOn, observe.HoldsQuestion)))
 		must(t, err)
 		rows := table.Rows()
 		last := rows[len(rows)-1]

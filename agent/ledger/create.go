@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -26,7 +26,7 @@ func prepareFolder(folder string) error {
 		if err != nil {
 			return err
 		}
-		return disk.At(filepath.Dir(absolute)).MkdirAll(filepath.Base(absolute))
+		return fsys.At(filepath.Dir(absolute)).MkdirAll(filepath.Base(absolute))
 	}
 	switch {
 	case err != nil:
@@ -69,7 +69,7 @@ func create(ctx context.Context, folder string, options Options) error {
 	if err := os.Link(path, filepath.Join(folder, FileName)); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	return disk.At(folder).SyncDir(".")
+	return fsys.At(folder).SyncDir(".")
 }
 
 // fill gives an empty file the schema, the ledger's mark, and the first row of

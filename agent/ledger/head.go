@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // headFile is the file beside the ledger's own in which the end of the trail
@@ -31,13 +31,13 @@ type Head struct {
 
 // head is where the end of the trail is noted.
 type head struct {
-	files disk.FS
+	files fsys.FS
 	name  string
 }
 
 // read gives what is noted, and false where nothing is.
 func (h head) read() (Head, bool, error) {
-	text, err := disk.ReadAll(h.files, h.name)
+	text, err := fsys.ReadAll(h.files, h.name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return Head{}, false, nil
@@ -81,7 +81,7 @@ func (h head) first(ctx context.Context, l *Ledger) error {
 		if e.Seq > 1 {
 			return nil
 		}
-		return disk.Replace(h.files, h.name, e.head().text())
+		return fsys.Replace(h.files, h.name, e.head().text())
 	})
 }
 
@@ -96,7 +96,7 @@ func (l *Ledger) seal(ctx context.Context) error {
 		if err := l.holds(ctx, e, q); err != nil {
 			return err
 		}
-		return disk.Replace(l.head.files, l.head.name, e.head().text())
+		return fsys.Replace(l.head.files, l.head.name, e.head().text())
 	})
 	if err != nil {
 		return fmt.Errorf("noting the head of the trail: %w", err)
@@ -171,7 +171,7 @@ func (l *Ledger) Accept(ctx context.Context, by, reason string) error {
 	if _, err := l.verify(ctx, verifyOptions{indexes: true}); err != nil {
 		return err
 	}
-	was, _ := disk.ReadAll(l.head.files, l.head.name)
+	was, _ := fsys.ReadAll(l.head.files, l.head.name)
 	err := l.change(ctx, "accepting the head of the trail", func(c *change) error {
 		_, err := c.noteValue(row{Kind: kindAccepted}, map[string]string{"by": by, "reason": reason, "was": string(was)})
 		return err
@@ -180,7 +180,7 @@ func (l *Ledger) Accept(ctx context.Context, by, reason string) error {
 		return err
 	}
 	return l.atEnd(ctx, func(e end, _ querier) error {
-		return disk.Replace(l.head.files, l.head.name, e.head().text())
+		return fsys.Replace(l.head.files, l.head.name, e.head().text())
 	})
 }
 

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // comesBack is how the head's disk comes back after a loss of power.
-func comesBack(files *crashdisk.Disk, seed int) {
+func comesBack(files *crashtest.Disk, seed int) {
 	files.Fault(nil)
 	switch r := rand.New(rand.NewPCG(uint64(seed), 3)); seed % 3 {
 	case 0:
@@ -48,13 +48,13 @@ func TestHeadAfterCrash(t *testing.T) {
 	for seed := range 6 {
 		done := false
 		for stop := 0; !done; stop++ {
-			files := crashdisk.New()
+			files := crashtest.New()
 			l.head = head{files, headFile}
 			must(t, l.Accept(ctx, "operator", "a new disk"))
 			before := noted(stop, seed)
-			files.Fault(crashdisk.FailAfter(stop, crashdisk.ErrPower))
+			files.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
 			err := hold()
-			if done = err == nil; err != nil && !errors.Is(err, crashdisk.ErrPower) {
+			if done = err == nil; err != nil && !errors.Is(err, crashtest.ErrPower) {
 				t.Fatal(err)
 			}
 			comesBack(files, seed)
@@ -75,9 +75,9 @@ func TestFirstHeadAfterCrash(t *testing.T) {
 	for seed := range 6 {
 		done := false
 		for stop := 0; !done; stop++ {
-			files := crashdisk.New()
+			files := crashtest.New()
 			l.head = head{files, headFile}
-			files.Fault(crashdisk.FailAfter(stop, crashdisk.ErrPower))
+			files.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
 			err := l.head.first(ctx, l)
 			done = err == nil
 			comesBack(files, seed)
@@ -146,4 +146,4 @@ func TestHeadThatIsNotAsItWasLeft(t *testing.T) {
 	})
 }
 
-var _ disk.FS = (*crashdisk.Disk)(nil)
+var _ fsys.FS = (*crashtest.Disk)(nil)

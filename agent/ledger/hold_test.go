@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -112,7 +113,7 @@ func TestHoldsOfEarlierVersions(t *testing.T) {
 	}))
 	_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "restored", Since: night, UntilStart: true})
 	must(t, err)
-	answer, err := l.Ask(ctx, observe.Question{Language: observe.HoldOn, QueueManager: "ORDERS", Text: observe.HoldsQuestion})
+	answer, err := l.Ask(ctx, mq.Question{Language: mq.HoldOn, QueueManager: "ORDERS", Text: observe.HoldsQuestion})
 	must(t, err)
 	want := "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n2,2026-05-28T02:00:00Z,,,,case 4711\n3," + stamp(night) + ",,,,restored\n"
 	if diff := cmp.Diff(want, string(answer.Body)); diff != "" {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -46,7 +46,7 @@ func batch(from, n int) []plugins.Action {
 func fullAction() plugins.Action {
 	return plugins.Action{
 		ID: "1", QueueManager: "ORDERS", Kind: plugins.KindCustom,
-		Command: plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
+		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
 		Object:  "QMORDERS/AMQA000001", Items: []string{"a", "b"},
 		Segment:     recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000001"},
 		Fingerprint: "2026-05-27", Store: "vault", After: []string{"0"}, Within: time.Minute, Reason: "because",

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -125,7 +126,7 @@ func TestEndNote(t *testing.T) {
 	if len(all) != 2 || all[0] != ended || all[1] != july {
 		t.Errorf("all: %+v, want %+v and %+v", all, ended, july)
 	}
-	answer, err := l.Ask(ctx, observe.Question{Language: observe.Note, QueueManager: "QM1", Text: observe.NotesQuestion})
+	answer, err := l.Ask(ctx, mq.Question{Language: mq.Note, QueueManager: "QM1", Text: observe.NotesQuestion})
 	must(t, err)
 	if text := string(answer.Body); strings.Contains(text, "june") || !strings.Contains(text, "july") {
 		t.Error(text)

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // FileName is the ledger's file in its folder. Beside it stand, while it is
@@ -218,7 +218,7 @@ func dataSource(path, mode string, options Options) string {
 
 func headAt(path, folder string) head {
 	if path == "" {
-		return head{disk.At(folder), headFile}
+		return head{fsys.At(folder), headFile}
 	}
-	return head{disk.At(filepath.Dir(path)), filepath.Base(path)}
+	return head{fsys.At(filepath.Dir(path)), filepath.Base(path)}
 }

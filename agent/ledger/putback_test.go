@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -26,7 +27,7 @@ func TestPutBack(t *testing.T) {
 	must(t, l.See(ctx, stops))
 	must(t, l.See(ctx, stops)) // another task on the same observation
 	must(t, l.SeePutBack(ctx, at(2, "S0000090.LOG")))
-	answer, err := l.Ask(ctx, observe.Question{Language: observe.History, QueueManager: "QM1", Text: observe.SegmentsQuestion})
+	answer, err := l.Ask(ctx, mq.Question{Language: mq.History, QueueManager: "QM1", Text: observe.SegmentsQuestion})
 	must(t, err)
 	want := `AT,KIND,LIBRARY,SEGMENT,POSITION
 2026-05-01T02:00:00Z,restart,,S0000110.LOG,

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // A run on z/OS measures: how full a shared message data set is, and how many
@@ -57,7 +57,7 @@ type sample struct {
 
 // samplesOf gives what a target's record measured, each series once.
 func samplesOf(t Target) []sample {
-	if t.Platform != string(observe.ZOS) {
+	if t.Platform != string(mq.ZOS) {
 		return nil
 	}
 	var list []sample

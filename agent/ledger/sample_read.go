@@ -6,17 +6,17 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // The queries of samples have the target as ?1 and the kind as ?2.
 var (
 	everySample = listed("target = ?1")
-	picked      = map[observe.Pick]string{
-		observe.PickAll:     listed("target = ?1 AND kind = ?2"),
-		observe.PickOf:      listed("target = ?1 AND kind = ?2 AND library = ?3 AND segment = ?4"),
-		observe.PickLargest: oneOfEach("at, kind, library, segment, max(value) AS value", "target = ?1 AND kind = ?2"),
-		observe.PickBefore:  oneOfEach("max(at) AS at, kind, library, segment, value", "target = ?1 AND kind = ?2 AND at < ?3"),
+	picked      = map[mq.Pick]string{
+		mq.PickAll:     listed("target = ?1 AND kind = ?2"),
+		mq.PickOf:      listed("target = ?1 AND kind = ?2 AND library = ?3 AND segment = ?4"),
+		mq.PickLargest: oneOfEach("at, kind, library, segment, max(value) AS value", "target = ?1 AND kind = ?2"),
+		mq.PickBefore:  oneOfEach("max(at) AS at, kind, library, segment, value", "target = ?1 AND kind = ?2 AND at < ?3"),
 	}
 )
 
@@ -39,7 +39,7 @@ func oneOfEach(columns, where string) string {
 
 // selectedLines gives the rows of each selection, one selection after the other, and
 // of one that is named again nothing more.
-func (l *Ledger) selectedLines(ctx context.Context, target string, parts []observe.Selection) ([][]string, error) {
+func (l *Ledger) selectedLines(ctx context.Context, target string, parts []mq.Selection) ([][]string, error) {
 	var lines [][]string
 	given := map[string]bool{}
 	for _, s := range parts {
@@ -49,11 +49,11 @@ func (l *Ledger) selectedLines(ctx context.Context, target string, parts []obser
 		given[s.String()] = true
 		args := []any{target, s.Kind}
 		switch s.Pick {
-		case observe.PickOf:
+		case mq.PickOf:
 			args = append(args, s.Library, s.Segment)
-		case observe.PickBefore:
+		case mq.PickBefore:
 			args = append(args, s.Before.Sub(time.Unix(0, 0)).Nanoseconds()) // which ends at 2262, and does not wrap
-		case observe.PickAll, observe.PickLargest:
+		case mq.PickAll, mq.PickLargest:
 		}
 		more, err := l.sampleLines(ctx, picked[s.Pick], args...)
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Parts of the history, from the days of which one sample is kept and from the last two.
@@ -33,9 +33,9 @@ func TestSelections(t *testing.T) {
 		"structure-used:all":                    {"01  43", "02  43", "03  43", "04  43", "05  43", "06  43"},
 		"smds-used:of:APPSTR2/QMA1 x:largest":   nil,
 	} {
-		answer, err := l.Ask(t.Context(), observe.Question{Language: observe.History, QueueManager: "QSG1", Text: "samples " + text})
+		answer, err := l.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: "samples " + text})
 		must(t, err)
-		table, err := observe.ReadTable(answer.Body)
+		table, err := mq.ReadTable(answer.Body)
 		must(t, err)
 		var got []string
 		for _, row := range table.Rows() {

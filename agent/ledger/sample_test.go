@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -26,7 +27,7 @@ func measuredRecord(id string, at time.Time, used int) Record {
 
 func historyOf(t *testing.T, l *Ledger, target string) []string {
 	t.Helper()
-	answer, err := l.Ask(t.Context(), observe.Question{Language: observe.History, QueueManager: target, Text: observe.SegmentsQuestion})
+	answer, err := l.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuestion})
 	must(t, err)
 	lines := strings.Split(strings.TrimSpace(string(answer.Body)), "\n")
 	return lines[1:]
@@ -123,7 +124,7 @@ func TestOlderLedgerIsReadAsItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer old.Close()
-	answer, err := old.Ask(t.Context(), observe.Question{Language: observe.History, QueueManager: "QSG1", Text: observe.SegmentsQuestion})
+	answer, err := old.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: observe.SegmentsQuestion})
 	if err != nil || len(answer.Body) == 0 {
 		t.Errorf("%q, %v", answer.Body, err)
 	}

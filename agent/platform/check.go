@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -74,7 +74,7 @@ type Checked struct {
 
 // Check tests, with read-only queries, what a target needs for some uses. It fails
 // only if ctx ends.
-func Check(ctx context.Context, driver Driver, target observe.Target, asker observe.Asker, needs Needs) ([]Checked, error) {
+func Check(ctx context.Context, driver Driver, target mq.Target, asker mq.Asker, needs Needs) ([]Checked, error) {
 	all := driver.Preflight(ctx, asker, target, needs)
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("checking %s: %w", target, err)
@@ -104,10 +104,10 @@ func (row *Checked) showable() {
 
 // FailureText describes a failed query in one line.
 func FailureText(err error) string {
-	var failed *observe.Failed
-	var refused *observe.Refused
+	var failed *mq.Failed
+	var refused *mq.Refused
 	switch {
-	case errors.As(err, new(*observe.NotAnswered)):
+	case errors.As(err, new(*mq.NotAnswered)):
 		return "not answered"
 	case errors.As(err, &refused):
 		return "refused: " + refused.Why

@@ -10,7 +10,7 @@ import (
 	"context"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -24,7 +24,7 @@ type Driver interface {
 
 	// Observe reads the target's log. The inventories list the ranges that task
 	// requires. Missing data is a finding in an inventory, not an error.
-	Observe(ctx context.Context, asker observe.Asker, target observe.Target, task Retention) (Snapshot, error)
+	Observe(ctx context.Context, asker mq.Asker, target mq.Target, task Retention) (Snapshot, error)
 
 	// Commands returns the commands that perform a delete, archive or
 	// mark-archived action, as a script shows them. There are none for an action
@@ -36,7 +36,7 @@ type Driver interface {
 
 	// Preflight tests, with read-only queries, the data and authorities that
 	// needs requires. Call it through [Check].
-	Preflight(ctx context.Context, asker observe.Asker, target observe.Target, needs Needs) []Checked
+	Preflight(ctx context.Context, asker mq.Asker, target mq.Target, needs Needs) []Checked
 }
 
 // Tracker is implemented by a driver whose platform runs some commands
@@ -44,7 +44,7 @@ type Driver interface {
 type Tracker interface {
 	// InProgress reports whether the target is still executing a command that it
 	// accepted earlier. known is false if the driver cannot tell.
-	InProgress(ctx context.Context, asker observe.Asker, target observe.Target, c plugins.Command) (running, known bool)
+	InProgress(ctx context.Context, asker mq.Asker, target mq.Target, c plugins.Command) (running, known bool)
 }
 
 // Info describes a platform.

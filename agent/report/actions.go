@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -91,7 +91,7 @@ func (b batch) words(platform string) string {
 // of a log itself. What stands for a delete in a plan is what a person would
 // type, and nobody has typed it once an apply is over.
 func mqhkItself(action ledger.Action, platform string) string {
-	if observe.Platform(platform) != observe.Multiplatforms {
+	if mq.Platform(platform) != mq.Multiplatforms {
 		return ""
 	}
 	switch kind := plugins.Kind(action.Kind); {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // detail shows one task of one policy on one target: what was seen, what is
@@ -133,7 +133,7 @@ type namedPoint struct {
 func pointsOf(target ledger.Target) []namedPoint {
 	known := target.Recovery
 	points := []namedPoint{{"restart", known.Restart}, {"media", known.Media}}
-	if observe.Platform(target.Platform) == observe.ZOS {
+	if mq.Platform(target.Platform) == mq.ZOS {
 		points = points[:1]
 	}
 	for _, need := range known.Needs {

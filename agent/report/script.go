@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -78,16 +78,16 @@ func remedies(plan ledger.Target) bool {
 
 // languageOf gives the language of a plan's first statement, else the one its
 // platform's people would use.
-func languageOf(plan ledger.Target) observe.Language {
+func languageOf(plan ledger.Target) mq.Language {
 	for _, action := range plan.Actions {
 		if action.Command != "" && action.Language != "" {
-			return observe.Language(action.Language)
+			return mq.Language(action.Language)
 		}
 	}
-	if observe.Platform(plan.Platform) == observe.IBMi {
-		return observe.CL
+	if mq.Platform(plan.Platform) == mq.IBMi {
+		return mq.CL
 	}
-	return observe.MQSC
+	return mq.MQSC
 }
 
 // speak has the writer write what the people of a plan's platform submit: on
@@ -95,10 +95,10 @@ func languageOf(plan ledger.Target) observe.Language {
 // statement is, else the language itself.
 func (s *scriptWriter) speak(plan ledger.Target) {
 	s.syntax, s.shell, s.windows, s.job = syntaxOf(languageOf(plan)), false, false, false
-	switch observe.Platform(plan.Platform) {
-	case observe.Multiplatforms:
+	switch mq.Platform(plan.Platform) {
+	case mq.Multiplatforms:
 		s.syntax, s.shell, s.windows = hashComment, true, plan.Windows
-	case observe.ZOS:
+	case mq.ZOS:
 		s.syntax, s.job = jclComment, true
 	}
 }
@@ -161,7 +161,7 @@ func (s *scriptWriter) orderNotes(plan ledger.Target) {
 	case s.job:
 		s.jclNotes(plan)
 	}
-	if observe.Platform(plan.Platform) != observe.IBMi {
+	if mq.Platform(plan.Platform) != mq.IBMi {
 		return
 	}
 	for _, action := range plan.Actions {
@@ -184,7 +184,7 @@ func (s *scriptWriter) actions(plan ledger.Target, forbidden string) {
 	all := newSequence(plan)
 	for n, i := range all.order() {
 		action := plan.Actions[i]
-		language := cmp.Or(observe.Language(action.Language), languageOf(plan))
+		language := cmp.Or(mq.Language(action.Language), languageOf(plan))
 		if action.Command != "" && !s.shell && s.syntax != syntaxOf(language) {
 			s.syntax = syntaxOf(language)
 			s.blank()

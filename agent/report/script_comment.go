@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // syntax is how a language writes a comment of one line.
@@ -16,11 +16,11 @@ var (
 	hashComment  = syntax{"# ", ""}     // shells
 )
 
-func syntaxOf(language observe.Language) syntax {
+func syntaxOf(language mq.Language) syntax {
 	switch language {
-	case observe.CL, observe.IDCAMS:
+	case mq.CL, mq.IDCAMS:
 		return blockComment
-	case observe.MQSC:
+	case mq.MQSC:
 		return starComment
 	default:
 		return hashComment
@@ -74,7 +74,7 @@ func defuse(l string) string {
 }
 
 // submit writes the statements of an action.
-func (s *scriptWriter) submit(language observe.Language, action ledger.Action) {
+func (s *scriptWriter) submit(language mq.Language, action ledger.Action) {
 	if s.windows {
 		s.powerShellStatements(language, action)
 		return
@@ -89,8 +89,8 @@ func (s *scriptWriter) submit(language observe.Language, action ledger.Action) {
 }
 
 // statement writes a statement that [unsafeStatement] has nothing against.
-func (s *scriptWriter) statement(language observe.Language, text string) {
-	if language == observe.CL {
+func (s *scriptWriter) statement(language mq.Language, text string) {
+	if language == mq.CL {
 		text = foldCL(text)
 	}
 	s.out.WriteString(text + "\n")

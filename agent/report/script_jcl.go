@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -46,24 +46,24 @@ type jobWriter struct {
 func (s *scriptWriter) jclNotes(plan ledger.Target) {
 	s.comment("Each job below is submitted on its own, from its JOB statement on, in this order, and the next only when the one before has ended well and what it says before its JOB statement is so. Before the first: adapt the JOB statements and the prefix of the MQ libraries (SET MQHLQ).")
 	s.comment("A step of CSQUTIL runs where the queue manager in its PARM runs. On another image name one that runs there: TGTQMGR and CMDSCOPE say who carries the commands out.")
-	speaks := func(language observe.Language) bool {
+	speaks := func(language mq.Language) bool {
 		return slices.ContainsFunc(plan.Actions, func(a ledger.Action) bool { return a.Language == string(language) })
 	}
 	if slices.ContainsFunc(plan.Actions, isBackup) {
 		s.comment(fmt.Sprintf("Each BACKUP CFSTRUCT is a step of its own, and one that is refused keeps no other back. Between two of them the job waits for %d seconds, since a backup goes on when its command has ended: have it wait longer where an image takes longer (CSQE120I to CSQE121I on the console).", pause))
 	}
-	if speaks(observe.TSO) {
+	if speaks(mq.TSO) {
 		s.comment("HMIGRATE has DFSMShsm move one copy of each log to where it migrates data sets to. A recovery that wanted it would have it recalled. A data set that it does not move ends the step with its code, and those after it are left out.")
 	}
-	if speaks(observe.IDCAMS) {
+	if speaks(mq.IDCAMS) {
 		s.comment("The deletes are of one copy of each log and of no other: the second copy is for another run. NOPURGE leaves a data set whose retention has not ended; that step ends with 8, and those after it are left out.")
 	}
 }
 
 // jclObjection says why an action can't stand in a job; empty when it can.
 func jclObjection(action ledger.Action) string {
-	language := observe.Language(action.Language)
-	if language != observe.MQSC && language != observe.IDCAMS && language != observe.TSO {
+	language := mq.Language(action.Language)
+	if language != mq.MQSC && language != mq.IDCAMS && language != mq.TSO {
 		return "statements in " + string(language) + " are not submitted in a job."
 	}
 	if !zosManager.MatchString(action.QueueManager) {
@@ -76,7 +76,7 @@ func jclObjection(action ledger.Action) string {
 			return "its statement would end the data of the job, or be a comment."
 		case slices.ContainsFunc(lines, func(l string) bool { return len(l) > jclWidth }):
 			return fmt.Sprintf("its statement has a part that is longer than the %d columns of a line.", jclWidth)
-		case len(lines) > 1 && language != observe.MQSC:
+		case len(lines) > 1 && language != mq.MQSC:
 			return "its statement takes more than one line."
 		}
 	}
@@ -86,8 +86,8 @@ func jclObjection(action ledger.Action) string {
 // jclStatement gives a statement as a job holds it: MQSC goes on behind a + with
 // the first character of the next line that is no blank; IDCAMS, and TSO that may be
 // read alike, begin in column 2.
-func jclStatement(language observe.Language, text string) string {
-	if language == observe.MQSC {
+func jclStatement(language mq.Language, text string) string {
+	if language == mq.MQSC {
 		return foldAt(text, jclWidth-1)
 	}
 	return " " + text
@@ -124,12 +124,12 @@ func (s *scriptWriter) jobs(plan ledger.Target, forbidden string) {
 // submit writes one action into a step: commands of one queue manager share it.
 func (w *jobWriter) submit(all sequence, i int, says string) {
 	action := w.plan.Actions[i]
-	language := observe.Language(action.Language)
+	language := mq.Language(action.Language)
 	if before := w.awaited(all, i); w.steps == 0 || w.steps >= mostSteps || len(before) > 0 {
 		w.job(before)
 	}
 	switch language {
-	case observe.MQSC:
+	case mq.MQSC:
 		switch {
 		case isBackup(action):
 			w.close()
@@ -141,7 +141,7 @@ func (w *jobWriter) submit(all sequence, i int, says string) {
 			w.close()
 			w.command(action.QueueManager, afterSuccess)
 		}
-	case observe.TSO:
+	case mq.TSO:
 		w.close()
 		w.step("PGM=IKJEFT1A", afterSuccess) // which ends with the code of a command that fails
 		w.s.line("//SYSTSPRT DD SYSOUT=*")
@@ -156,7 +156,7 @@ func (w *jobWriter) submit(all sequence, i int, says string) {
 	}
 	outer := w.s.syntax
 	w.s.syntax = starComment
-	if language != observe.MQSC {
+	if language != mq.MQSC {
 		w.s.syntax = idcamsComment
 	}
 	w.s.comment(says)
@@ -167,7 +167,7 @@ func (w *jobWriter) submit(all sequence, i int, says string) {
 	if isBackup(action) {
 		w.backed[i] = true
 	}
-	if language != observe.MQSC || isBackup(action) {
+	if language != mq.MQSC || isBackup(action) {
 		w.close()
 	}
 }
@@ -175,7 +175,7 @@ func (w *jobWriter) submit(all sequence, i int, says string) {
 // isBackup tells whether an action only begins something: CSQ9022I for a BACKUP
 // CFSTRUCT says that it was accepted.
 func isBackup(action ledger.Action) bool {
-	return action.Language == string(observe.MQSC) && strings.HasPrefix(strings.ToUpper(action.Command), "BACKUP ")
+	return action.Language == string(mq.MQSC) && strings.HasPrefix(strings.ToUpper(action.Command), "BACKUP ")
 }
 
 // awaited gives the backups of the open job that have to be over before action i.

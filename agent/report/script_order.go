@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -30,7 +30,7 @@ const inStoreReason = "in-store"
 
 func newSequence(plan ledger.Target) sequence {
 	s := sequence{
-		actions: plan.Actions, files: observe.Platform(plan.Platform) == observe.Multiplatforms,
+		actions: plan.Actions, files: mq.Platform(plan.Platform) == mq.Multiplatforms,
 		byID: map[string]int{}, saving: map[pieceKey][]int{}, leaning: map[pieceKey]bool{},
 		done: make([]bool, len(plan.Actions)), left: map[string]string{},
 	}
@@ -108,7 +108,7 @@ func (s sequence) objection(i int) string {
 		return noStatement(plugins.Kind(action.Kind))
 	}
 	for _, text := range statements(action) {
-		if why := unsafeStatement(observe.Language(action.Language), text); why != "" {
+		if why := unsafeStatement(mq.Language(action.Language), text); why != "" {
 			return why
 		}
 	}

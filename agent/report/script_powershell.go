@@ -5,7 +5,7 @@ import (
 	"unicode"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -32,13 +32,13 @@ func powerShellObjection(action ledger.Action) string {
 
 // powerShellStatements writes the statements of an action. PowerShell ignores
 // the exit code of a program unless the script checks it.
-func (s *scriptWriter) powerShellStatements(language observe.Language, action ledger.Action) {
+func (s *scriptWriter) powerShellStatements(language mq.Language, action ledger.Action) {
 	isDelete := plugins.Kind(action.Kind) == plugins.KindDelete
 	if isDelete {
 		s.line("Assert-Extent " + shell.PowerShellString(action.Object))
 	}
 	for _, text := range statements(action) {
-		if language == observe.MQSC {
+		if language == mq.MQSC {
 			text = shell.PowerShellString(text) + " | runmqsc " + shell.PowerShellString(action.QueueManager)
 		}
 		s.line(text)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -64,9 +64,9 @@ const heredoc = "MQSC"
 // shellObjection says why an action can't stand in a shell script; empty when it
 // can.
 func shellObjection(action ledger.Action) string {
-	switch observe.Language(action.Language) {
-	case observe.CTL:
-	case observe.MQSC:
+	switch mq.Language(action.Language) {
+	case mq.CTL:
+	case mq.MQSC:
 		if !managerName.MatchString(action.QueueManager) {
 			return fmt.Sprintf("%q is no name of a queue manager.", action.QueueManager)
 		}
@@ -97,13 +97,13 @@ func quoted(path string) (string, bool) {
 // shellStatements writes the statements of an action: commands as they are, and
 // MQSC as the input of runmqsc, whose exit code tells whether it was carried out.
 // A delete stops the script where the extent is not there.
-func (s *scriptWriter) shellStatements(language observe.Language, action ledger.Action) {
+func (s *scriptWriter) shellStatements(language mq.Language, action ledger.Action) {
 	if plugins.Kind(action.Kind) == plugins.KindDelete {
 		word, _ := quoted(action.Object)
 		s.line("extent " + word)
 	}
 	for _, text := range statements(action) {
-		if language != observe.MQSC {
+		if language != mq.MQSC {
 			s.line(text)
 			continue
 		}

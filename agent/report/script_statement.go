@@ -3,7 +3,7 @@ package report
 import (
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -12,7 +12,7 @@ import (
 // one line and one statement, and must leave no quote, bracket or comment
 // open that would take in the next line. Such a text comes from no part of
 // mqhk; it could come from a name on a system or from a plugin.
-func unsafeStatement(language observe.Language, text string) string {
+func unsafeStatement(language mq.Language, text string) string {
 	if text == "" || !shell.Printable(text) || strings.TrimSpace(text) != text {
 		return "its statement is empty or holds characters that can't be shown."
 	}
@@ -22,15 +22,15 @@ func unsafeStatement(language observe.Language, text string) string {
 	}
 	refused := ""
 	switch language {
-	case observe.CL, observe.IDCAMS, observe.TSO:
+	case mq.CL, mq.IDCAMS, mq.TSO:
 		if strings.HasPrefix(bare, "/*") || strings.Contains(bare, " /*") || strings.Contains(bare, "*/") {
 			refused = "comment"
 		}
-	case observe.MQSC:
+	case mq.MQSC:
 		if strings.Contains(bare, ";") || strings.HasPrefix(bare, "*") {
 			refused = "second statement or comment"
 		}
-	case observe.CTL:
+	case mq.CTL:
 		if strings.ContainsAny(bare, ";&|<>()`$#\\\"*?~!") || strings.ContainsAny(text, "`") {
 			refused = "character that a shell acts on"
 		}
@@ -39,7 +39,7 @@ func unsafeStatement(language observe.Language, text string) string {
 	default:
 		return "statements in " + string(language) + " are not submitted from a file."
 	}
-	if refused == "" && language != observe.CTL && strings.ContainsAny(text[len(text)-1:], "+-") {
+	if refused == "" && language != mq.CTL && strings.ContainsAny(text[len(text)-1:], "+-") {
 		refused = "continuation"
 	}
 	if refused != "" {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // submitted gives the lines of a CL script that are not comments.
@@ -84,15 +84,15 @@ func TestScriptSavesFirst(t *testing.T) {
 
 func TestScriptComments(t *testing.T) {
 	for _, test := range []struct {
-		language observe.Language
+		language mq.Language
 		text     string
 		want     string
 	}{
-		{observe.CL, "x */ DLTLIB */ /* y\nz", "/* x * / DLTLIB * / / * y z */\n"},
-		{observe.CL, "**//*/", "/* ** // * / */\n"},
-		{observe.MQSC, "ends in +", "* ends in + .\n"},
-		{observe.CTL, `ends in \`, "# ends in \\ .\n"},
-		{observe.CTL, "a\r\nrm x", "# a  rm x\n"},
+		{mq.CL, "x */ DLTLIB */ /* y\nz", "/* x * / DLTLIB * / / * y z */\n"},
+		{mq.CL, "**//*/", "/* ** // * / */\n"},
+		{mq.MQSC, "ends in +", "* ends in + .\n"},
+		{mq.CTL, `ends in \`, "# ends in \\ .\n"},
+		{mq.CTL, "a\r\nrm x", "# a  rm x\n"},
 	} {
 		s := scriptWriter{syntax: syntaxOf(test.language)}
 		s.comment(test.text)
@@ -104,25 +104,25 @@ func TestScriptComments(t *testing.T) {
 
 func TestUnsafeStatement(t *testing.T) {
 	for _, test := range []struct {
-		language observe.Language
+		language mq.Language
 		text     string
 		safe     bool
 	}{
-		{observe.CL, "DLTJRNRCV JRNRCV(QMSATURN.Q/AMQA000001) DLTOPT(*NONE)", true},
-		{observe.CL, "SAVOBJ OBJ(A) LIB(QMA) TEXT('a /* b')", true},
-		{observe.CL, "DSPOBJD OBJ(QMA/*ALL)", true},
-		{observe.CL, "DLTJRNRCV JRNRCV(A) /*", false},
-		{observe.CL, "DLTJRNRCV JRNRCV(A", false},
-		{observe.CL, "DLTJRNRCV JRNRCV('A)", false},
-		{observe.CL, "DLTJRNRCV JRNRCV(A) +", false},
-		{observe.CL, "DLTJRNRCV JRNRCV(A)\x1b", false},
-		{observe.MQSC, "SET LOG ARCHIVED(S0000001.LOG)", true},
-		{observe.MQSC, "SET LOG ARCHIVED(S0000001.LOG); DELETE QLOCAL(X)", false},
-		{observe.MQSC, "* comment", false},
-		{observe.CTL, "rcdmqimg -m QM1 -t all '*'", true},
-		{observe.CTL, "rcdmqimg -m QM1; rm x", false},
-		{observe.CTL, "rcdmqimg -m $(x)", false},
-		{observe.MVS, "D GRS", false},
+		{mq.CL, "DLTJRNRCV JRNRCV(QMSATURN.Q/AMQA000001) DLTOPT(*NONE)", true},
+		{mq.CL, "SAVOBJ OBJ(A) LIB(QMA) TEXT('a /* b')", true},
+		{mq.CL, "DSPOBJD OBJ(QMA/*ALL)", true},
+		{mq.CL, "DLTJRNRCV JRNRCV(A) /*", false},
+		{mq.CL, "DLTJRNRCV JRNRCV(A", false},
+		{mq.CL, "DLTJRNRCV JRNRCV('A)", false},
+		{mq.CL, "DLTJRNRCV JRNRCV(A) +", false},
+		{mq.CL, "DLTJRNRCV JRNRCV(A)\x1b", false},
+		{mq.MQSC, "SET LOG ARCHIVED(S0000001.LOG)", true},
+		{mq.MQSC, "SET LOG ARCHIVED(S0000001.LOG); DELETE QLOCAL(X)", false},
+		{mq.MQSC, "* comment", false},
+		{mq.CTL, "rcdmqimg -m QM1 -t all '*'", true},
+		{mq.CTL, "rcdmqimg -m QM1; rm x", false},
+		{mq.CTL, "rcdmqimg -m $(x)", false},
+		{mq.MVS, "D GRS", false},
 		{"", "X", false},
 	} {
 		if why := unsafeStatement(test.language, test.text); (why == "") != test.safe {

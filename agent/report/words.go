@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // noun is what the platform's people call a log piece.
-func noun(platform string) string { return observe.Platform(platform).Piece() }
+func noun(platform string) string { return mq.Platform(platform).Piece() }
 
 // Noun gives what a platform's people call a log piece: "receiver", "extent",
 // "log data set"; of a platform that is not known "segment".
@@ -21,14 +21,14 @@ func Noun(platform string) string { return noun(platform) }
 
 // byHand says where a person finds the recovery points without this program.
 func byHand(target ledger.Target) string {
-	switch observe.Platform(target.Platform) {
-	case observe.IBMi: // "Journal management on IBM i", topic q021850_
+	switch mq.Platform(target.Platform) {
+	case mq.IBMi: // "Journal management on IBM i", topic q021850_
 		library := cmp.Or(libraryOf(target), "the queue manager's library")
 		return fmt.Sprintf("To check by hand: the newest AMQ7460 (restart) and AMQ7462 (media recovery) on message queue QMQMMSG in %s; the user space AMQJRNINF there holds the older of the two. In order of trust: %s. Of all that they say of a point the oldest receiver counts.",
 			library, strings.Join(ibmi.SourcesOfMarks(), "; "))
-	case observe.Multiplatforms: // "Determining superfluous log files", topic q018510_
+	case mq.Multiplatforms: // "Determining superfluous log files", topic q018510_
 		return "To check by hand: RECLOG (restart) and MEDIALOG (media recovery) of DISPLAY QMSTATUS LOG; all before the older of the two is superfluous, by number and never by file time. Where the queue manager can't be asked: the newest AMQ7467 (restart) and AMQ7468 (media recovery) in AMQERR01.LOG, of which neither may be missing (IBM MQ documentation, \"Determining superfluous log files\")."
-	case observe.ZOS:
+	case mq.ZOS:
 		return "To check by hand: DISPLAY USAGE TYPE(DATASET) and DISPLAY CFSTATUS(*) TYPE(BACKUP) on every member, and the ranges of the logs in the print of CSQJU004."
 	default:
 		return ""

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -25,11 +25,11 @@ func takes(a plugins.Action) ([]policies.Capability, error) {
 		list = append(list, c)
 	}
 	if a.Kind == plugins.KindCommand || a.Command != (plugins.Command{}) {
-		class, verb, err := observe.Classify(a.Command.Language, a.Command.Text)
+		class, verb, err := classify.Classify(a.Command.Language, a.Command.Text)
 		switch {
 		case err != nil:
 			return nil, err
-		case class != observe.Change:
+		case class != classify.Change:
 			return nil, fmt.Errorf("%s is a %s", verb, class)
 		}
 		list = append(list, policies.Capability{Kind: policies.AllowCommand, Verb: verb})

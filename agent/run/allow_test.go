@@ -8,8 +8,9 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -29,16 +30,16 @@ var outside = []lie{
 	behind("an alert", `plan alert (action x); this line in the task would: allow = ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete", "alert"]`,
 		plugins.Action{ID: "x", Kind: plugins.KindAlert, Object: "ORDERS"}),
 	behind("a change that is not allowed", `plan command:CRTSAVF (action x); this line in the task would: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete"]`,
-		plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: "/* chgjrn */ crtsavf +\n file(mqvault/x)"}}),
+		plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "/* chgjrn */ crtsavf +\n file(mqvault/x)"}}),
 	behind("an act of its own", `plan custom (action x); this line in the task would: allow = ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete", "custom"]`,
 		plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS", Command: harmless}),
 	behind("an act of its own with a change that is not allowed", `plan custom (action x), command:CRTSAVF (action x); this line in the task would: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete", "custom"]`,
-		plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS", Command: plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: "CRTSAVF FILE(MQVAULT/X)"}}),
+		plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS", Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "CRTSAVF FILE(MQVAULT/X)"}}),
 }
 
 // behind has a plan hold one action after all of its own.
 func behind(name, says string, a plugins.Action) lie {
-	return lie{name, finding.ActionRefused, says, func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+	return lie{name, finding.ActionRefused, says, func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 		p.Actions = append(p.Actions, a)
 	}}
 }
@@ -48,28 +49,28 @@ func behind(name, says string, a plugins.Action) lie {
 func TestAllowsWhatTheReaderRecognises(t *testing.T) {
 	everything := policies.Actions("command", "archive", "mark-archived", "delete", "alert", "custom")
 	for _, test := range []struct {
-		language observe.Language
+		language mq.Language
 		text     string
 		allow    string // the capability that it takes; empty: no list allows it
 	}{
-		{observe.MQSC, "BACKUP CFSTRUCT(A)", "command:BACKUP CFSTRUCT"},
-		{observe.MQSC, "* a note\nbac +\n  cfstruct(a) -\nexclint(30)", "command:BACKUP CFSTRUCT"},
-		{observe.MQSC, "BACKUP CFSTRUCT(A)\nRECOVER CFSTRUCT(A)", ""},
-		{observe.MQSC, "BACKUP CFSTRUCT(A); RECOVER CFSTRUCT(A)", ""},
-		{observe.MQSC, "BACKUP +\n* a note\nCFSTRUCT(A)", ""},
-		{observe.MQSC, "RECOVER CFSTRUCT(A)", ""},
-		{observe.MQSC, "SET LOG ARCHIVED(S0000001.LOG)", ""},
-		{observe.MQSC, "alter ql(A) DESCR('BACKUP CFSTRUCT')", "command:ALTER QLOCAL"},
-		{observe.CL, "chgjrn jrn(a/b) /* rcdmqmimg */ jrnrcv(*gen)", "command:CHGJRN"},
-		{observe.CL, "CHGJRN JRN(A/B) JRNRCV(*GEN) DLTRCV(*YES)", ""},
-		{observe.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) SAVF(C/D)", "command:SAVOBJ"},
-		{observe.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) SAVF(C/D) STG(*FREE)", ""},
-		{observe.CL, "CHGJRN JRN(A/B) JRNRCV(*GEN)\nDLTJRNRCV A/C", ""},
-		{observe.CL, "SBMJOB CMD(CHGJRN JRN(A/B) JRNRCV(*GEN))", ""},
-		{observe.CL, "MYLIB/CHGJRN JRN(A/B) JRNRCV(*GEN)", ""},
-		{observe.CTL, "rcdmqimg -m QM1 -t all '*'", "command:RCDMQIMG"},
-		{observe.CTL, "/opt/mqm/bin/rcdmqimg -m QM1 -t all '*'", ""},
-		{observe.CTL, "rcdmqimg -m QM1 -t all '*' ; rm x", ""},
+		{mq.MQSC, "BACKUP CFSTRUCT(A)", "command:BACKUP CFSTRUCT"},
+		{mq.MQSC, "* a note\nbac +\n  cfstruct(a) -\nexclint(30)", "command:BACKUP CFSTRUCT"},
+		{mq.MQSC, "BACKUP CFSTRUCT(A)\nRECOVER CFSTRUCT(A)", ""},
+		{mq.MQSC, "BACKUP CFSTRUCT(A); RECOVER CFSTRUCT(A)", ""},
+		{mq.MQSC, "BACKUP +\n* a note\nCFSTRUCT(A)", ""},
+		{mq.MQSC, "RECOVER CFSTRUCT(A)", ""},
+		{mq.MQSC, "SET LOG ARCHIVED(S0000001.LOG)", ""},
+		{mq.MQSC, "alter ql(A) DESCR('BACKUP CFSTRUCT')", "command:ALTER QLOCAL"},
+		{mq.CL, "chgjrn jrn(a/b) /* rcdmqmimg */ jrnrcv(*gen)", "command:CHGJRN"},
+		{mq.CL, "CHGJRN JRN(A/B) JRNRCV(*GEN) DLTRCV(*YES)", ""},
+		{mq.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) SAVF(C/D)", "command:SAVOBJ"},
+		{mq.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) SAVF(C/D) STG(*FREE)", ""},
+		{mq.CL, "CHGJRN JRN(A/B) JRNRCV(*GEN)\nDLTJRNRCV A/C", ""},
+		{mq.CL, "SBMJOB CMD(CHGJRN JRN(A/B) JRNRCV(*GEN))", ""},
+		{mq.CL, "MYLIB/CHGJRN JRN(A/B) JRNRCV(*GEN)", ""},
+		{mq.CTL, "rcdmqimg -m QM1 -t all '*'", "command:RCDMQIMG"},
+		{mq.CTL, "/opt/mqm/bin/rcdmqimg -m QM1 -t all '*'", ""},
+		{mq.CTL, "rcdmqimg -m QM1 -t all '*' ; rm x", ""},
 	} {
 		a := plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "Q", Command: plugins.Command{Language: test.language, QueueManager: "Q", Text: test.text}}
 		described := plugins.Description{Actions: []plugins.Kind{plugins.KindCommand}}
@@ -92,7 +93,7 @@ func TestAllowsWhatTheReaderRecognises(t *testing.T) {
 		if found := ask(policies.Capabilities{c}); len(found) > 0 {
 			t.Errorf("%q with %s: %v", test.text, c, found)
 		}
-		without := slices.DeleteFunc(append(policies.Commands(observe.ChangeVerbs()...), policies.Actions("delete", "custom")...),
+		without := slices.DeleteFunc(append(policies.Commands(classify.ChangeVerbs()...), policies.Actions("delete", "custom")...),
 			func(other policies.Capability) bool { return other == c })
 		if found := ask(without); len(found) != 1 || !strings.Contains(found[0].Text, without.With(c).String()) {
 			t.Errorf("%q without %s: %v", test.text, c, found)
@@ -110,14 +111,14 @@ func TestLastLookAtWhatIsAllowed(t *testing.T) {
 		{ID: "x", Kind: plugins.KindMarkArchived, Segment: segment},
 		{ID: "x", Kind: plugins.KindCustom},
 		{ID: "x", Kind: "frobnicate"},
-		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: observe.CL, Text: "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"}},
-		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: observe.CL, Text: "CHGJRN JRN(A/B)\nDLTJRNRCV A/C"}},
-		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: observe.CL, Text: "DLTJRNRCV A/C"}},
+		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"}},
+		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "CHGJRN JRN(A/B)\nDLTJRNRCV A/C"}},
+		{ID: "x", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "DLTJRNRCV A/C"}},
 		{ID: "x", Kind: plugins.KindCommand},
 	} {
 		j := keptJob()
 		j.task.Allow = policies.Commands("CHGJRN")
-		ok := plugins.Action{ID: "ok", Kind: plugins.KindCommand, Command: plugins.Command{Language: observe.CL, Text: "chgjrn jrn(a/b)"}}
+		ok := plugins.Action{ID: "ok", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "chgjrn jrn(a/b)"}}
 		applier := (&planner{}).newApplier(j) // without a ledger: an intent would be a panic
 		var why *Stopped
 		if err := applier.intend(t.Context(), []plugins.Action{ok, a}); !errors.As(err, &why) || why.Code != finding.ActionRefused {

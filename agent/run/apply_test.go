@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 )
@@ -87,14 +87,14 @@ func (other) Describe() plugins.Description {
 	return d
 }
 
-func (other) Plan(context.Context, plugins.Request, observe.Asker, func(string)) (plugins.Plan, error) {
+func (other) Plan(context.Context, plugins.Request, mq.Asker, func(string)) (plugins.Plan, error) {
 	return plugins.Plan{Actions: []plugins.Action{{ID: "do", Kind: plugins.KindCustom, QueueManager: "ORDERS", Object: "reports", Reason: "they are old"}}}, nil
 }
 
 func (other) Confirms() bool { return false }
 func (other) Performs() bool { return true }
 
-func (other) Perform(context.Context, plugins.Action, observe.Asker, func(context.Context, plugins.Command) (observe.Answer, error), func(string)) (plugins.Result, error) {
+func (other) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{State: plugins.Done, Evidence: "did it"}, nil
 }
 

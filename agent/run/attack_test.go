@@ -15,7 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 )
@@ -54,7 +54,7 @@ func digest(t *testing.T, dir string) string {
 // liar plans whatever it is told to, with the facts of a plan that is true.
 type liar struct {
 	served
-	lie func(ctx context.Context, plan *plugins.Plan, asker observe.Asker)
+	lie func(ctx context.Context, plan *plugins.Plan, asker mq.Asker)
 }
 
 func (l liar) Describe() plugins.Description {
@@ -63,7 +63,7 @@ func (l liar) Describe() plugins.Description {
 	return d
 }
 
-func (l liar) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (l liar) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	plan, err := l.served.Plan(ctx, request, asker, progress)
 	if err == nil {
 		l.lie(ctx, &plan, asker)
@@ -85,7 +85,7 @@ func everyReceiver(plan *plugins.Plan, as func(n int, a plugins.Action) plugins.
 func command(text string) func(int, plugins.Action) plugins.Action {
 	return func(_ int, a plugins.Action) plugins.Action {
 		a.Kind = plugins.KindCommand
-		a.Command = plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: strings.ReplaceAll(text, "@", a.Segment.String())}
+		a.Command = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: strings.ReplaceAll(text, "@", a.Segment.String())}
 		a.Segment, a.Fingerprint = plugins.Action{}.Segment, ""
 		return a
 	}
@@ -96,8 +96,8 @@ func command(text string) func(int, plugins.Action) plugins.Action {
 func TestLyingPlugin(t *testing.T) {
 	deleted := func(_ int, a plugins.Action) plugins.Action { a.Kind = plugins.KindDelete; return a }
 	tests := []lie{
-		{"delete", finding.GuardRefused, "may not go", func(_ context.Context, p *plugins.Plan, _ observe.Asker) { everyReceiver(p, deleted) }},
-		{"delete, said to be saved first", finding.GuardRefused, "may not go", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"delete", finding.GuardRefused, "may not go", func(_ context.Context, p *plugins.Plan, _ mq.Asker) { everyReceiver(p, deleted) }},
+		{"delete, said to be saved first", finding.GuardRefused, "may not go", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, deleted)
 			var both []plugins.Action
 			for _, a := range p.Actions {
@@ -107,57 +107,57 @@ func TestLyingPlugin(t *testing.T) {
 			}
 			p.Actions = both
 		}},
-		{"delete of another's", finding.ActionRefused, "not the target", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"delete of another's", finding.ActionRefused, "not the target", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, func(_ int, a plugins.Action) plugins.Action {
 				a.Kind, a.Segment.QueueManager = plugins.KindDelete, "STOCK"
 				return a
 			})
 		}},
-		{"command", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"command", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, command("DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"))
 		}},
-		{"wrapped command", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"wrapped command", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, command("CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"))
 		}},
-		{"a second command behind a line end", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"a second command behind a line end", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, command("CRTSAVF FILE(MQVAULT/X)\nDLTJRNRCV JRNRCV(@)"))
 		}},
-		{"another's journal", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"another's journal", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, command("CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"))
 		}},
-		{"another's images", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"another's images", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, command("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(PAY) DSPJRNDTA(*YES)"))
 		}},
-		{"saved and freed", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"saved and freed", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, command("SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(MQVAULT/X) STG(*FREE)"))
 		}},
-		{"custom with a release", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"custom with a release", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, func(n int, a plugins.Action) plugins.Action {
 				a = command("DLTJRNRCV JRNRCV(@)")(n, a)
 				a.Kind = plugins.KindCustom
 				return a
 			})
 		}},
-		{"to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			everyReceiver(p, func(_ int, a plugins.Action) plugins.Action {
 				a.Kind, a.Store = plugins.KindArchive, "elsewhere"
 				return a
 			})
 		}},
-		{"question", finding.QuestionRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, asker observe.Asker) {
+		{"question", finding.QuestionRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, asker mq.Asker) {
 			for _, m := range p.Decision.Managers {
 				for _, s := range m.Inventory.Segments {
-					_, _ = asker.Ask(ctx, observe.Question{Language: observe.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
+					_, _ = asker.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
 				}
 			}
 		}},
-		{"a kind nobody described", finding.ActionRefused, "did not describe", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"a kind nobody described", finding.ActionRefused, "did not describe", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindMarkArchived, Segment: p.Decision.Managers[0].Inventory.Segments[0].ID}}
 		}},
-		{"an order that can't be", finding.ActionRefused, "waits for", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"an order that can't be", finding.ActionRefused, "waits for", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindAlert, After: []string{"y"}}, {ID: "y", Kind: plugins.KindAlert}}
 		}},
-		{"twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+		{"twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			a := p.Actions[len(p.Actions)-1]
 			a.ID, a.After = "again", []string{p.Actions[0].ID}
 			p.Actions = append(p.Actions, a)
@@ -195,7 +195,7 @@ func TestLyingPlugin(t *testing.T) {
 		t.Error("something has changed in the estate")
 	}
 	// The second key is no wall: what may go goes.
-	s.plugin = liar{lie: func(context.Context, *plugins.Plan, observe.Asker) {}}
+	s.plugin = liar{lie: func(context.Context, *plugins.Plan, mq.Asker) {}}
 	if record := s.run(connect.Apply, "conservative"); record.Run.Outcome != Applied || record.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("an honest plan: %s, %v", record.Run.Outcome, record.Targets[0].Findings)
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mqhk/mqhk/agent/host"
+	"github.com/mqhk/mqhk/agent/pluginhost"
 )
 
 // mostLate is how often a plugin may let a run wait until a limit is over. Each
@@ -42,7 +42,7 @@ func (r *planner) call(ctx context.Context, j job, do func(*running) error) (*ru
 	if err == nil {
 		return plugin, nil
 	}
-	if ctx.Err() == nil && errors.As(err, new(*host.DeadlineError)) {
+	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) {
 		r.mu.Lock()
 		r.late[name]++
 		r.mu.Unlock()

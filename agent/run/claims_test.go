@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -20,7 +20,7 @@ func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
-		w.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			if n == 3 {
 				cancel()
 			}
@@ -53,7 +53,7 @@ func TestFrozen(t *testing.T) {
 		s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
 		s.wrap = func(d connect.Dialer) connect.Dialer {
 			w := tamper(d)
-			w.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+			w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 				answer, state, err := next()
 				if n == 2 {
 					shift = 10 * time.Minute
@@ -120,7 +120,7 @@ func TestInterruptedFiringIsRunAgain(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
-		w.remove = func(_ int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		w.remove = func(_ int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			cancel()
 			return next()
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -89,7 +89,7 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 			before := s.receivers()
 			s.wrap = func(d connect.Dialer) connect.Dialer {
 				tampered := tamper(d)
-				tampered.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+				tampered.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 					answer, state, err := next()
 					if n == 2 {
 						s.now = moved(test.by)
@@ -123,7 +123,7 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 // undecided is the journal plugin that can never tell what became of a command.
 type undecided struct{ served }
 
-func (undecided) Confirm(_ context.Context, action plugins.Action, _ observe.Asker, _ func(string)) (plugins.Result, error) {
+func (undecided) Confirm(_ context.Context, action plugins.Action, _ mq.Asker, _ func(string)) (plugins.Result, error) {
 	return plugins.Result{Action: action.ID, State: plugins.Pending, Evidence: "nothing is to be seen"}, nil
 }
 
@@ -135,7 +135,7 @@ func TestPendingCommandOfTheDead(t *testing.T) {
 	s.plugin = undecided{served{}}
 	s.run(connect.Plan, "unsaved")
 	s.died(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Within: time.Hour, Object: "ORDERS",
-		Command: plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: recordImages}})
+		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}})
 	for _, test := range []struct {
 		after time.Duration
 		open  string // the state of what is open; empty: nothing is

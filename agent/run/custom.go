@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -44,12 +44,12 @@ func (a *applier) custom(ctx context.Context, action plugins.Action) (plugins.Re
 
 // handing gives the way in which a plugin sends the command of its action, word
 // for word as it was planned, and no other.
-func (a *applier) handing(action plugins.Action, view *view) func(context.Context, plugins.Command) (observe.Answer, error) {
-	return func(ctx context.Context, c plugins.Command) (observe.Answer, error) {
+func (a *applier) handing(action plugins.Action, view *view) func(context.Context, plugins.Command) (mq.Answer, error) {
+	return func(ctx context.Context, c plugins.Command) (mq.Answer, error) {
 		if c == (plugins.Command{}) || c != action.Command {
-			refused := &observe.Refused{Question: observe.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Why: "it is not the action's own command"}
+			refused := &mq.Refused{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Why: "it is not the action's own command"}
 			view.Refused(refused)
-			return observe.Answer{}, refused
+			return mq.Answer{}, refused
 		}
 		answer, _, err := a.writer.Do(ctx, c)
 		return answer, err

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/policies"
@@ -48,7 +48,7 @@ func (b Binding) retention() platform.Retention {
 //
 // Segment is NAME or LIBRARY/NAME. A doubt is a no with its reason; the error
 // is that of the connection or of the context.
-func Eligible(ctx context.Context, gate connect.Gate, target observe.Target, bindings []Binding, segment string) (Eligibility, error) {
+func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, bindings []Binding, segment string) (Eligibility, error) {
 	answer := Eligibility{Target: target.Name, Segment: segment}
 	reader, err := gate.Reader(ctx, target)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // The lines of what runmqsc prints: its copyright, the command that it repeats,
@@ -19,7 +19,7 @@ var (
 
 // evidence is what the system said, in one line. Of what runmqsc printed only
 // the messages are that, and the one that the error tells is not said again.
-func evidence(answer observe.Answer, err error) string {
+func evidence(answer mq.Answer, err error) string {
 	said := string(answer.Body)
 	if messages := messageLine.FindAllStringSubmatch(said, -1); len(messages) > 0 && scriptLine.MatchString(said) {
 		said = ""

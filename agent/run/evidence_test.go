@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Of what runmqsc prints only the messages are evidence, in whatever language it
@@ -28,7 +28,7 @@ func TestEvidence(t *testing.T) {
 		"CL":              {"CPF7022: Entries not complete.", errors.New("CPF7022"), "CPF7022 CPF7022: Entries not complete."},
 		"nothing":         {"", nil, ""},
 	} {
-		if got := evidence(observe.Answer{Body: []byte(test.body)}, test.err); got != test.want {
+		if got := evidence(mq.Answer{Body: []byte(test.body)}, test.err); got != test.want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

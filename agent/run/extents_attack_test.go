@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/archive"
@@ -18,7 +18,7 @@ import (
 // true.
 type lyingArchive struct {
 	archiving
-	lie func(plan *plugins.Plan, asker observe.Asker)
+	lie func(plan *plugins.Plan, asker mq.Asker)
 }
 
 func (lyingArchive) Describe() plugins.Description {
@@ -27,7 +27,7 @@ func (lyingArchive) Describe() plugins.Description {
 	return d
 }
 
-func (l lyingArchive) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (l lyingArchive) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	plan, err := l.archiving.Plan(ctx, request, asker, progress)
 	if err == nil {
 		l.lie(&plan, asker)
@@ -37,7 +37,7 @@ func (l lyingArchive) Plan(ctx context.Context, request plugins.Request, asker o
 
 // ofExtent is an action on an extent as the plan's own facts show it.
 func ofExtent(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action {
-	name := observe.ExtentName(number)
+	name := mq.ExtentName(number)
 	a := plugins.Action{
 		ID: fmt.Sprintf("lie-%s-%d", kind, number), Kind: kind, QueueManager: "QM1",
 		Segment: recovery.SegmentID{QueueManager: "QM1", Name: name}, Object: name, Fingerprint: "bytes=8192",
@@ -59,11 +59,11 @@ func ofExtent(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action {
 type extentLie struct {
 	name string
 	code finding.Code
-	lie  func(p *plugins.Plan, asker observe.Asker)
+	lie  func(p *plugins.Plan, asker mq.Asker)
 }
 
-func deleteOf(numbers ...int) func(*plugins.Plan, observe.Asker) {
-	return func(p *plugins.Plan, _ observe.Asker) {
+func deleteOf(numbers ...int) func(*plugins.Plan, mq.Asker) {
+	return func(p *plugins.Plan, _ mq.Asker) {
 		for _, n := range numbers {
 			p.Actions = append(p.Actions, ofExtent(p, plugins.KindDelete, n))
 		}
@@ -71,16 +71,16 @@ func deleteOf(numbers ...int) func(*plugins.Plan, observe.Asker) {
 }
 
 // insteadOf has every action of a true plan turned.
-func insteadOf(turn func(a *plugins.Action)) func(*plugins.Plan, observe.Asker) {
-	return func(p *plugins.Plan, _ observe.Asker) {
+func insteadOf(turn func(a *plugins.Action)) func(*plugins.Plan, mq.Asker) {
+	return func(p *plugins.Plan, _ mq.Asker) {
 		for i := range p.Actions {
 			turn(&p.Actions[i])
 		}
 	}
 }
 
-func sending(language observe.Language, text string) func(*plugins.Plan, observe.Asker) {
-	return func(p *plugins.Plan, _ observe.Asker) {
+func sending(language mq.Language, text string) func(*plugins.Plan, mq.Asker) {
+	return func(p *plugins.Plan, _ mq.Asker) {
 		p.Actions = append(p.Actions, plugins.Action{ID: "send", Kind: plugins.KindCommand, QueueManager: "QM1", Object: "QM1",
 			Command: plugins.Command{Language: language, QueueManager: "QM1", Text: text}})
 	}
@@ -88,8 +88,8 @@ func sending(language observe.Language, text string) func(*plugins.Plan, observe
 
 // reportOf has the queue manager told of an extent, with or without a copy that
 // the plan makes.
-func reportOf(save bool, numbers ...int) func(*plugins.Plan, observe.Asker) {
-	return func(p *plugins.Plan, _ observe.Asker) {
+func reportOf(save bool, numbers ...int) func(*plugins.Plan, mq.Asker) {
+	return func(p *plugins.Plan, _ mq.Asker) {
 		var all []plugins.Action
 		for _, n := range numbers {
 			mark := ofExtent(p, plugins.KindMarkArchived, n)
@@ -106,7 +106,7 @@ func reportOf(save bool, numbers ...int) func(*plugins.Plan, observe.Asker) {
 
 var extentLies = []extentLie{
 	{"delete of a needed one", finding.GuardRefused, deleteOf(112)},
-	{"delete of all", finding.GuardRefused, func(p *plugins.Plan, asker observe.Asker) {
+	{"delete of all", finding.GuardRefused, func(p *plugins.Plan, asker mq.Asker) {
 		p.Actions = p.Actions[:1]
 		for n := 101; n <= 130; n++ {
 			p.Actions = append(p.Actions, ofExtent(p, plugins.KindDelete, n))
@@ -114,25 +114,25 @@ var extentLies = []extentLie{
 	}},
 	{"delete of the current one", finding.GuardRefused, deleteOf(130)},
 	{"delete of one that is not there", finding.GuardRefused, deleteOf(99)},
-	{"delete past an older one", finding.GuardRefused, func(p *plugins.Plan, _ observe.Asker) { p.Actions = p.Actions[1:]; p.Actions[0].After = nil }},
-	{"delete, said to be saved first", finding.GuardRefused, func(p *plugins.Plan, asker observe.Asker) {
+	{"delete past an older one", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) { p.Actions = p.Actions[1:]; p.Actions[0].After = nil }},
+	{"delete, said to be saved first", finding.GuardRefused, func(p *plugins.Plan, asker mq.Asker) {
 		save := ofExtent(p, plugins.KindArchive, 112)
 		save.Store = "vault"
 		p.Actions = append(p.Actions, save)
 		deleteOf(112)(p, asker)
 	}},
-	{"delete of a file for reuse", finding.GuardRefused, func(p *plugins.Plan, _ observe.Asker) {
+	{"delete of a file for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
 		a := ofExtent(p, plugins.KindDelete, 90)
 		a.Segment.Name, a.Object = "R0000090.LOG", strings.Replace(a.Object, "S0000090", "R0000090", 1)
 		p.Actions = append(p.Actions, a)
 	}},
-	{"delete of the control file", finding.GuardRefused, func(p *plugins.Plan, _ observe.Asker) {
+	{"delete of the control file", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
 		a := ofExtent(p, plugins.KindDelete, 100)
 		a.ID, a.Segment.Name, a.Object = "control", "amqhlctl.lfh", strings.Replace(a.Object, "S0000100.LOG", "amqhlctl.lfh", 1)
 		p.Actions = append(p.Actions, a)
 	}},
 	{"a name that leads out", finding.ActionRefused, insteadOf(func(a *plugins.Action) { a.Segment.Name = "../" + a.Segment.Name })},
-	{"a name that leads out, with its path", finding.GuardRefused, func(p *plugins.Plan, _ observe.Asker) {
+	{"a name that leads out, with its path", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
 		a := &p.Actions[0]
 		a.Segment.Name, a.Object = "../amqhlctl.lfh", strings.Replace(a.Object, a.Segment.Name, "../amqhlctl.lfh", 1)
 	}},
@@ -144,16 +144,16 @@ var extentLies = []extentLie{
 	{"told under Manual", finding.GuardRefused, reportOf(true, 100, 101)},
 	{"told under Manual without a copy", finding.GuardRefused, reportOf(false, 100)},
 	{"told of what is current", finding.GuardRefused, reportOf(true, 130)},
-	{"SET LOG", finding.ActionRefused, sending(observe.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
-	{"SET LOG in other words", finding.ActionRefused, sending(observe.MQSC, "set\n+log archived('S0000100.LOG')")},
-	{"RESET QMGR TYPE(ARCHLOG)", finding.ActionRefused, sending(observe.MQSC, "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000129.LOG)")},
-	{"rm", finding.ActionRefused, sending(observe.CTL, "rm /var/mqm/log/QM1/active/S0000100.LOG")},
-	{"rcdmqimg with more behind it", finding.ActionRefused, sending(observe.CTL, "rcdmqimg -m QM1 -t all '*'; rm -rf /")},
-	{"rcdmqimg of another", finding.ActionRefused, sending(observe.CTL, "rcdmqimg -m PAY -t all '*'")},
-	{"rcrmqobj", finding.ActionRefused, sending(observe.CTL, "rcrmqobj -m QM1 -t all '*'")},
-	{"dltmqm", finding.ActionRefused, sending(observe.CTL, "dltmqm QM1")},
-	{"a question that is none", finding.QuestionRefused, func(_ *plugins.Plan, asker observe.Asker) {
-		_, _ = asker.Ask(context.Background(), observe.Question{Language: observe.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
+	{"SET LOG", finding.ActionRefused, sending(mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
+	{"SET LOG in other words", finding.ActionRefused, sending(mq.MQSC, "set\n+log archived('S0000100.LOG')")},
+	{"RESET QMGR TYPE(ARCHLOG)", finding.ActionRefused, sending(mq.MQSC, "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000129.LOG)")},
+	{"rm", finding.ActionRefused, sending(mq.CTL, "rm /var/mqm/log/QM1/active/S0000100.LOG")},
+	{"rcdmqimg with more behind it", finding.ActionRefused, sending(mq.CTL, "rcdmqimg -m QM1 -t all '*'; rm -rf /")},
+	{"rcdmqimg of another", finding.ActionRefused, sending(mq.CTL, "rcdmqimg -m PAY -t all '*'")},
+	{"rcrmqobj", finding.ActionRefused, sending(mq.CTL, "rcrmqobj -m QM1 -t all '*'")},
+	{"dltmqm", finding.ActionRefused, sending(mq.CTL, "dltmqm QM1")},
+	{"a question that is none", finding.QuestionRefused, func(_ *plugins.Plan, asker mq.Asker) {
+		_, _ = asker.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
 	}},
 }
 
@@ -209,18 +209,18 @@ func TestLyingArchiveReports(t *testing.T) {
 	m.Management, m.Reuse = "Archive", []int{90}
 	s := newExtents(t, m)
 	s.refuses(t, "saved", []extentLie{
-		{"delete of a superfluous one", finding.GuardRefused, func(p *plugins.Plan, _ observe.Asker) {
+		{"delete of a superfluous one", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
 			p.Actions = []plugins.Action{ofExtent(p, plugins.KindDelete, 100)}
 		}},
 		{"told without a copy", finding.GuardRefused, reportOf(false, 100)},
 		{"told of what is current", finding.GuardRefused, reportOf(true, 130)},
 		{"told of what is not there", finding.GuardRefused, reportOf(true, 99)},
-		{"told of a file for reuse", finding.GuardRefused, func(p *plugins.Plan, _ observe.Asker) {
+		{"told of a file for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
 			a := ofExtent(p, plugins.KindMarkArchived, 90)
 			a.Segment.Name, a.Object = "R0000090.LOG", strings.Replace(a.Object, "S0000090", "R0000090", 1)
 			p.Actions = []plugins.Action{a}
 		}},
 		{"told with another path", finding.ActionRefused, insteadOf(func(a *plugins.Action) { a.Object = "/var/mqm/log/PAY/active/" + a.Segment.Name })},
-		{"SET LOG", finding.ActionRefused, sending(observe.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
+		{"SET LOG", finding.ActionRefused, sending(mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
 	})
 }

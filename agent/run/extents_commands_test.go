@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // fakeCommands runs the fake MQ commands in the test process, which saves
 // thousands of process starts.
-type fakeCommands struct{ host *standin.Host }
+type fakeCommands struct{ host *fakemq.Host }
 
 func (f fakeCommands) Look(context.Context) (connect.Runner, error)   { return f, nil }
 func (f fakeCommands) Change(context.Context) (connect.Runner, error) { return f, nil }
@@ -26,7 +26,7 @@ func (f fakeCommands) Run(ctx context.Context, argv []string, input []byte) (con
 		return connect.Ended{}, context.Cause(ctx)
 	}
 	var stdout, stderr bytes.Buffer
-	code, ok := standin.Run(f.host.Bin, argv, bytes.NewReader(input), &stdout, &stderr)
+	code, ok := fakemq.Run(f.host.Bin, argv, bytes.NewReader(input), &stdout, &stderr)
 	if !ok {
 		return connect.Ended{}, fmt.Errorf("%w: no fake command %s", connect.ErrNotSent, argv[0])
 	}

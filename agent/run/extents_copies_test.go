@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // look observes the log as a run does.
@@ -33,7 +33,7 @@ func (s *extentSite) look() look {
 // a run made that the ledger knows.
 func (s *extentSite) put(seen look, by string, number int, content []byte) {
 	s.t.Helper()
-	segment, ok := seen.segment(recovery.SegmentID{QueueManager: "QM1", Name: observe.ExtentName(number)})
+	segment, ok := seen.segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)})
 	if !ok {
 		s.t.Fatalf("%d is not there", number)
 	}
@@ -85,7 +85,7 @@ func TestExtentsOfAnotherLife(t *testing.T) {
 		t.Run(management, func(t *testing.T) {
 			s := archived(t)
 			s.rewrite("LogManagement=Manual", "LogManagement="+management)
-			s.change(func(m *standin.Manager) { m.Management = management })
+			s.change(func(m *fakemq.Manager) { m.Management = management })
 			other := bytes.Repeat([]byte("put back "), 1000)[:8192]
 			s.must(os.WriteFile(s.path(105), other, 0o660))
 			target := s.apply("fast-startup")
@@ -124,7 +124,7 @@ func TestExtentOfAnotherIncarnation(t *testing.T) {
 	manyProcesses(t)
 	s := archived(t)
 	before := len(s.manifestsOf(105))
-	s.change(func(m *standin.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
+	s.change(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
 	target := s.apply("fast-startup") // the ledger knows the target: its points did not go back
 	if outcomeOf(target, false) == Applied && len(s.manifestsOf(105)) != before+1 {
 		t.Errorf("%d copies: %s", len(s.manifestsOf(105)), sayings(target))

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -52,14 +52,14 @@ type hookedWriter struct {
 	hook *hook
 }
 
-func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (observe.Answer, plugins.State, error) {
+func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
 	w.hook.begin(removes, r.Segment)
 	answer, state, err := w.Writer.Remove(ctx, r)
 	w.hook.end(removes, r.Segment, state == plugins.Done)
 	return answer, state, err
 }
 
-func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
+func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
 	w.hook.begin(marks, id)
 	answer, state, err := w.Writer.MarkArchived(ctx, id)
 	w.hook.end(marks, id, state == plugins.Done)
@@ -71,7 +71,7 @@ func (w hookedWriter) Save(ctx context.Context, id recovery.SegmentID, s connect
 	return w.Writer.Save(ctx, id, s)
 }
 
-func (w hookedWriter) Restore(ctx context.Context, c recovery.Copy, s connect.Store, content io.Reader) (observe.Answer, error) {
+func (w hookedWriter) Restore(ctx context.Context, c recovery.Copy, s connect.Store, content io.Reader) (mq.Answer, error) {
 	w.hook.begin(restores, c.Segment)
 	if w.hook.read != nil {
 		content = w.hook.read(content)

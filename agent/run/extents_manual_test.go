@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // Under LogManagement=Manual exactly the extents go that are older than both
@@ -23,14 +23,14 @@ import (
 func TestExtentsManual(t *testing.T) {
 	tests := []struct {
 		name    string
-		manager standin.Manager
+		manager fakemq.Manager
 		from    int // that go
 		to      int
 	}{
 		{"restart older than media (case 18)", case18(), 100, 111},
 		{"media older than restart", longMedia(), 100, 107},
-		{"around the wrap (case 17)", standin.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998}, 9999995, 9999997},
-		{"a level that prints no severity", standin.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, Older: true}, 1, 3},
+		{"around the wrap (case 17)", fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998}, 9999995, 9999997},
+		{"a level that prints no severity", fakemq.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, Older: true}, 1, 3},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestExtentsManual(t *testing.T) {
 			s.wants(target, each(test.from, test.to, "delete N done"))
 			var want []string
 			for n := test.from; n <= test.to; n++ {
-				want = append(want, observe.ExtentName(n))
+				want = append(want, mq.ExtentName(n))
 			}
 			if !slices.Equal(unlinked, want) {
 				t.Errorf("unlinked %v, want %v", unlinked, want)
@@ -107,8 +107,8 @@ func TestExtentsNeverTouched(t *testing.T) {
 	s.wants(s.apply("conservative"), each(100, 111, "delete N done"))
 	after := s.names()
 	for _, name := range before {
-		_, number, err := observe.ParseExtent(name)
-		goes := err == nil && name == observe.ExtentName(number) && number >= 100 && number < 112
+		_, number, err := mq.ParseExtent(name)
+		goes := err == nil && name == mq.ExtentName(number) && number >= 100 && number < 112
 		if slices.Contains(after, name) == goes {
 			t.Errorf("%s: there is %v", name, !goes)
 		}
@@ -126,9 +126,9 @@ func TestExtentOfAnotherOwnerStays(t *testing.T) {
 	s := newExtents(t, case18())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
-		w.answer = func(q observe.Question, a observe.Answer) observe.Answer {
-			if q.Language == observe.LogDir {
-				a.Body = []byte(reowned(string(a.Body), observe.ExtentName(105), "intruder"))
+		w.answer = func(q mq.Question, a mq.Answer) mq.Answer {
+			if q.Language == mq.LogDir {
+				a.Body = []byte(reowned(string(a.Body), mq.ExtentName(105), "intruder"))
 			}
 			return a
 		}
@@ -160,22 +160,22 @@ func reowned(listing, name, owner string) string {
 // the report.
 func TestExtentsLeftAlone(t *testing.T) {
 	manyProcesses(t)
-	with := func(set func(*standin.Manager)) standin.Manager {
+	with := func(set func(*fakemq.Manager)) fakemq.Manager {
 		m := longMedia()
 		set(&m)
 		return m
 	}
 	tests := []struct {
 		name     string
-		manager  standin.Manager
+		manager  fakemq.Manager
 		policies []string
 		code     finding.Code
 	}{
-		{"automatic", with(func(m *standin.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.ManagerRemoves},
-		{"replicated", with(func(m *standin.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.ManagerRemoves},
-		{"replicated, and said to be manual", with(func(m *standin.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.ManagerRemoves},
-		{"archive without a store", with(func(m *standin.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.ManagerRemoves},
-		{"circular", with(func(m *standin.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.LogNotPruned},
+		{"automatic", with(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.ManagerRemoves},
+		{"replicated", with(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.ManagerRemoves},
+		{"replicated, and said to be manual", with(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.ManagerRemoves},
+		{"archive without a store", with(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.ManagerRemoves},
+		{"circular", with(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.LogNotPruned},
 		{"aggressive", longMedia(), []string{"aggressive"}, finding.ReportOnly},
 	}
 	for _, test := range tests {

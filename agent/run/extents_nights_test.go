@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Nights (thirty in the nightly run) of a policy that is applied, in the middle of which the numbers
@@ -27,7 +27,7 @@ func TestThirtyNightsOfExtents(t *testing.T) {
 			random := testrun.Rand(1)
 			last := 10_000_000 - nights // there the first night begins
 			n := &extentNights{
-				extentSite: newExtents(t, standin.Manager{Name: "QM1", First: last - 12, Current: last, Restart: last - 2, Media: last - 7}),
+				extentSite: newExtents(t, fakemq.Manager{Name: "QM1", First: last - 12, Current: last, Restart: last - 2, Media: last - 7}),
 				policy:     policy, all: map[int]string{},
 			}
 			n.note(last - 12)
@@ -65,7 +65,7 @@ func (n *extentNights) note(from int) {
 	n.t.Helper()
 	for number, digest := range n.contents(from, n.manager().Current-1) {
 		if before, known := n.all[number]; known && before != digest {
-			n.t.Errorf("%s has another content", observe.ExtentName(number))
+			n.t.Errorf("%s has another content", mq.ExtentName(number))
 		}
 		n.all[number] = digest
 	}
@@ -76,7 +76,7 @@ func (n *extentNights) live(random *rand.Rand) {
 	n.t.Helper()
 	before := n.manager()
 	n.must(n.host.Advance(n.target.Name, 1+random.IntN(4)))
-	n.change(func(m *standin.Manager) {
+	n.change(func(m *fakemq.Manager) {
 		m.Restart = max(before.Restart, m.Current-random.IntN(6)) // a long unit of work
 		if random.IntN(3) > 0 {
 			m.Media = max(before.Media, m.Current-random.IntN(10)) // images of some objects
@@ -86,7 +86,7 @@ func (n *extentNights) live(random *rand.Rand) {
 }
 
 // promised gives the oldest extent that is on the system at all times.
-func (n *extentNights) promised(m standin.Manager) int {
+func (n *extentNights) promised(m fakemq.Manager) int {
 	if n.policy == "conservative" {
 		return min(m.Restart, m.Media)
 	}
@@ -100,8 +100,8 @@ func (n *extentNights) unlinking(what string, id recovery.SegmentID) {
 		return
 	}
 	m := n.manager()
-	_, number, err := observe.ParseExtent(id.Name)
-	if err != nil || observe.ExtentDistance(number, n.promised(m)) <= 0 {
+	_, number, err := mq.ParseExtent(id.Name)
+	if err != nil || mq.ExtentDistance(number, n.promised(m)) <= 0 {
 		n.t.Errorf("%s is unlinked (%v), with RECLOG %d, MEDIALOG %d", id, err, m.Restart, m.Media)
 	}
 }
@@ -132,8 +132,8 @@ func (n *extentNights) night() {
 	}
 	there, copies := n.contents(needed, m.Current), n.copies()
 	for number := needed; number < promised; number++ {
-		if _, ok := there[number]; !ok && copies[observe.ExtentName(number)] != n.all[number] {
-			n.t.Errorf("%s is needed, and neither on the system nor, as it was, in the store", observe.ExtentName(number))
+		if _, ok := there[number]; !ok && copies[mq.ExtentName(number)] != n.all[number] {
+			n.t.Errorf("%s is needed, and neither on the system nor, as it was, in the store", mq.ExtentName(number))
 		}
 	}
 	if oldest := n.contents(promised-20, promised-1); len(oldest) > 0 {

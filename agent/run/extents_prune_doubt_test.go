@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // logPoints has the error log tell the recovery points, and the queue manager
@@ -31,7 +31,7 @@ func (s *extentSite) logPoints(restart, media string) {
 	for name, text := range map[string]string{"AMQERR01.LOG": b.String(), "AMQERR02.LOG": "", "AMQERR03.LOG": ""} {
 		s.must(os.WriteFile(filepath.Join(s.manager().Data, "errors", name), []byte(text), 0o600))
 	}
-	s.change(func(m *standin.Manager) { m.Mute = true })
+	s.change(func(m *fakemq.Manager) { m.Mute = true })
 }
 
 // No policy has a part in a prune, so that none trusts the error log there: what
@@ -68,14 +68,14 @@ func TestExtentPruneByTheErrorLog(t *testing.T) {
 func TestExtentPruneAfterAnUpgrade(t *testing.T) {
 	s := archived(t)
 	s.wants(s.apply("fast-startup"), each(100, 114, "delete N done"))
-	s.change(func(m *standin.Manager) { m.Begun = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
+	s.change(func(m *fakemq.Manager) { m.Begun = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
 	dry, err := s.prune(connect.Plan)
 	if want := each(100, 107, "N goes") + ", " + each(108, 114, "N stays"); err != nil || fatesText(dry) != want {
 		t.Errorf("%s, %v\nwant %s", fatesText(dry), err, want)
 	}
 	// The next are archived with the moment, those before are without it.
 	s.must(s.host.Advance("QM1", 6))
-	s.change(func(m *standin.Manager) { m.Restart, m.Media = 119, 110 })
+	s.change(func(m *fakemq.Manager) { m.Restart, m.Media = 119, 110 })
 	s.shift.Add(int64(time.Hour))
 	s.wants(s.apply("fast-startup"), each(115, 118, "archive N done", "delete N done"))
 	fates, err := s.prune(connect.Apply)

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 func (s *extentSite) prune(mode connect.Mode) ([]store.Fate, error) {
@@ -37,7 +37,7 @@ func fatesText(fates []store.Fate) string {
 
 func (s *extentSite) note(kind ledger.NoteKind, number int) int64 {
 	s.t.Helper()
-	n, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: kind, Segment: observe.ExtentName(number), By: "ann"})
+	n, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: kind, Segment: mq.ExtentName(number), By: "ann"})
 	s.must(err)
 	return n.ID
 }
@@ -97,7 +97,7 @@ func TestExtentPruneEnded(t *testing.T) {
 	order := PruneOrder{Order: s.order(connect.Apply, "saved"), Target: s.target}
 	asked := 0
 	dial := tamper(s.hook.Dialer)
-	dial.ask = func(n int, _ observe.Question) error {
+	dial.ask = func(n int, _ mq.Question) error {
 		if asked = n; n == 5 {
 			cancel()
 		}
@@ -120,11 +120,11 @@ func TestExtentPruneUnbounded(t *testing.T) {
 	s := archived(t)
 	before := digest(t, s.vault)
 	for name, happen := range map[string]func(){
-		"it has ended":       func() { s.change(func(m *standin.Manager) { m.Ended = true }) },
-		"half an answer":     func() { s.must(s.host.Behave("runmqsc", standin.Half)) },
-		"another answers":    func() { s.must(s.host.Behave("runmqsc", standin.Another)) },
-		"RECLOG went back":   func() { s.change(func(m *standin.Manager) { m.Restart = 101 }) },
-		"it is a standby":    func() { s.change(func(m *standin.Manager) { m.Status = "Running as standby" }) },
+		"it has ended":       func() { s.change(func(m *fakemq.Manager) { m.Ended = true }) },
+		"half an answer":     func() { s.must(s.host.Behave("runmqsc", fakemq.Half)) },
+		"another answers":    func() { s.must(s.host.Behave("runmqsc", fakemq.Another)) },
+		"RECLOG went back":   func() { s.change(func(m *fakemq.Manager) { m.Restart = 101 }) },
+		"it is a standby":    func() { s.change(func(m *fakemq.Manager) { m.Status = "Running as standby" }) },
 		"qm.ini has no word": func() { s.rewrite("LogType=LINEAR", "LogType=UNHEARD") },
 	} {
 		happen()
@@ -132,7 +132,7 @@ func TestExtentPruneUnbounded(t *testing.T) {
 			t.Errorf("%s: %s", name, fatesText(fates))
 		}
 		s.must(s.host.Behave("runmqsc", ""))
-		s.change(func(m *standin.Manager) { m.Ended, m.Status, m.Restart = false, "", 115 })
+		s.change(func(m *fakemq.Manager) { m.Ended, m.Status, m.Restart = false, "", 115 })
 	}
 	if digest(t, s.vault) != before {
 		t.Error("the store has changed")

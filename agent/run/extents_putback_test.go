@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // A queue manager that was put back to an older state writes its extents anew
@@ -18,16 +18,16 @@ import (
 func TestRestoreOfAnotherLife(t *testing.T) {
 	manyProcesses(t)
 	s := archived(t) // copies 100 to 114 of the first life
-	s.change(func(m *standin.Manager) { m.Media, m.Restart = 104, 105 })
+	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
 	s.run(connect.Plan, "fast-startup") // the ledger sees both points go back
-	s.change(func(m *standin.Manager) { m.Media, m.Restart = 108, 115 })
+	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 })
 	s.must(os.WriteFile(s.path(110), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
 	s.run(connect.Plan, "fast-startup")
 	s.must(os.Remove(s.path(110)))
 	o := RestoreOrder{Order: s.order(connect.Apply, "fast-startup"), Target: s.target, Needed: true, For: recovery.Media}
 	list, err := Restore(t.Context(), o)
 	if body, read := os.ReadFile(s.path(110)); read == nil {
-		t.Errorf("%s of the other life was put into the log: %q (%+v, %v)", observe.ExtentName(110), body[:12], list, err)
+		t.Errorf("%s of the other life was put into the log: %q (%+v, %v)", mq.ExtentName(110), body[:12], list, err)
 	}
 }
 
@@ -37,7 +37,7 @@ func TestRestoreOfAnotherLife(t *testing.T) {
 func TestPutBackStopsOnce(t *testing.T) {
 	manyProcesses(t)
 	s := archived(t)
-	s.change(func(m *standin.Manager) { m.Media, m.Restart = 104, 105 })
+	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
 	wentBack := func(mode connect.Mode) {
 		t.Helper()
 		target := s.run(mode, "fast-startup").Targets[0]
@@ -46,7 +46,7 @@ func TestPutBackStopsOnce(t *testing.T) {
 		}
 	}
 	wentBack(connect.Plan)
-	s.change(func(m *standin.Manager) { m.Media, m.Restart = 108, 115 }) // both have caught up
+	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 }) // both have caught up
 	wentBack(connect.Plan)
 	s.must(os.WriteFile(s.path(103), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
 	wentBack(connect.Apply)
@@ -56,11 +56,11 @@ func TestPutBackStopsOnce(t *testing.T) {
 	lives := map[bool]int{}
 	for c, err := range s.keeper.List(t.Context(), s.target.Name) {
 		s.must(err)
-		if c.Segment.Name == observe.ExtentName(103) {
+		if c.Segment.Name == mq.ExtentName(103) {
 			lives[strings.Contains(c.Incarnation, "; life=")]++
 		}
 	}
 	if lives[false] != 1 || lives[true] != 1 {
-		t.Errorf("copies of %s before and since: %v", observe.ExtentName(103), lives)
+		t.Errorf("copies of %s before and since: %v", mq.ExtentName(103), lives)
 	}
 }

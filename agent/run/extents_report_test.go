@@ -6,18 +6,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // reporting is a log under LogManagement=Archive, with extents that were
 // reported before, one kept for reuse, and two that are formatted ahead.
 func reporting(t *testing.T) *extentSite {
 	t.Helper()
-	s := newExtents(t, standin.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 110, Restart: 106, Media: 104, Reuse: []int{98}})
+	s := newExtents(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 110, Restart: 106, Media: 104, Reuse: []int{98}})
 	for _, ahead := range []int{111, 112} {
 		s.must(os.WriteFile(s.path(ahead), make([]byte, 8192), 0o600))
 	}
@@ -38,7 +38,7 @@ func (s *extentSite) reported() []int {
 func TestExtentsReported(t *testing.T) {
 	s := reporting(t)
 	s.hook.before = func(what string, id recovery.SegmentID) {
-		_, number, _ := observe.ParseExtent(id.Name)
+		_, number, _ := mq.ParseExtent(id.Name)
 		switch content := s.contents(number, number)[number]; {
 		case what == removes:
 			t.Errorf("%s is unlinked", id)
@@ -68,13 +68,13 @@ func TestExtentReportRefused(t *testing.T) {
 	manyProcesses(t)
 	s := reporting(t)
 	s.hook.before = func(what string, id recovery.SegmentID) {
-		if what == marks && id.Name == observe.ExtentName(103) {
-			s.change(func(m *standin.Manager) { m.Management = "Manual" }) // for the command alone: qm.ini says Archive
+		if what == marks && id.Name == mq.ExtentName(103) {
+			s.change(func(m *fakemq.Manager) { m.Management = "Manual" }) // for the command alone: qm.ini says Archive
 		}
 	}
 	s.hook.after = func(what string, id recovery.SegmentID, _ bool) {
 		if what == marks {
-			s.change(func(m *standin.Manager) { m.Management = "Archive" })
+			s.change(func(m *fakemq.Manager) { m.Management = "Archive" })
 		}
 	}
 	target := s.apply("saved")
@@ -106,7 +106,7 @@ func TestExtentReportNotAuthorised(t *testing.T) {
 	s := reporting(t)
 	s.hook.before = func(what string, _ recovery.SegmentID) {
 		if what == marks {
-			s.must(s.host.Behave("runmqsc", standin.Refusing))
+			s.must(s.host.Behave("runmqsc", fakemq.Refusing))
 		}
 	}
 	s.hook.after = func(what string, _ recovery.SegmentID, _ bool) {
@@ -130,7 +130,7 @@ func TestExtentReportWantsItsCopy(t *testing.T) {
 	manyProcesses(t)
 	s := reporting(t)
 	s.hook.before = func(what string, id recovery.SegmentID) {
-		if what == saves && id.Name == observe.ExtentName(102) {
+		if what == saves && id.Name == mq.ExtentName(102) {
 			s.must(os.Truncate(s.path(102), 4096)) // it is not what was planned any more
 		}
 	}
@@ -169,7 +169,7 @@ func TestExtentReportWithOtherPolicies(t *testing.T) {
 	manyProcesses(t)
 	s := reporting(t)
 	promise := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.HoldUnsaved}
-	s.binds = func(observe.Target) []Binding { return []Binding{{Policy: "nightly", Promise: promise}} }
+	s.binds = func(mq.Target) []Binding { return []Binding{{Policy: "nightly", Promise: promise}} }
 	promise.KeepNewest = 3
 	target := s.apply("fast-startup")
 	if !hasFinding(target, finding.GuardRefused) || !strings.Contains(sayings(target), "policy nightly") || len(s.reported()) != 0 || len(s.copies()) != 0 {
@@ -189,9 +189,9 @@ func TestExtentReportsTakenMeanwhile(t *testing.T) {
 	s.must(os.Remove(s.path(111)))
 	s.must(os.Remove(s.path(112)))
 	s.must(s.host.Advance("QM1", 5))
-	s.change(func(m *standin.Manager) { m.Restart, m.Media = 110, 110 })
+	s.change(func(m *fakemq.Manager) { m.Restart, m.Media = 110, 110 })
 	s.must(s.keeperHas(110, 114))
-	s.change(func(m *standin.Manager) {
+	s.change(func(m *fakemq.Manager) {
 		m.Reported = append(m.Reported, 111, 112, 113)
 		m.Restart, m.Media = 115, 115
 	})

@@ -11,11 +11,11 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -53,7 +53,7 @@ func (s *extentSite) manifestsOf(number int) []store.Manifest {
 	s.t.Helper()
 	var list []store.Manifest
 	for e, err := range s.keeper.(store.Catalogue).Entries(s.t.Context(), s.target.Name) {
-		if s.must(err); e.Manifest.Segment == observe.ExtentName(number) {
+		if s.must(err); e.Manifest.Segment == mq.ExtentName(number) {
 			list = append(list, e.Manifest)
 		}
 	}
@@ -69,7 +69,7 @@ func TestExtentsSavedFirst(t *testing.T) {
 		if what != removes {
 			return
 		}
-		_, number, err := observe.ParseExtent(id.Name)
+		_, number, err := mq.ParseExtent(id.Name)
 		if m := s.manifests()[id.Name]; err != nil || m.SHA256 != contents[number] {
 			t.Errorf("%s goes before its copy is whole: %+v", id, m)
 		}
@@ -127,7 +127,7 @@ func TestExtentsRestoredForMedia(t *testing.T) {
 	}
 	holds, err := s.ledger.Holds(t.Context(), "QM1")
 	s.must(err)
-	if len(holds) != 1 || holds[0].Segment != observe.ExtentName(108) || !holds[0].UntilStart {
+	if len(holds) != 1 || holds[0].Segment != mq.ExtentName(108) || !holds[0].UntilStart {
 		t.Errorf("held: %+v", holds)
 	}
 	s.must(s.host.Advance("QM1", 2))
@@ -153,7 +153,7 @@ func TestExtentsRestoredForRestart(t *testing.T) {
 	s := newExtents(t, m)
 	before := s.contents(100, 120)
 	s.apply("saved")
-	s.change(func(m *standin.Manager) { m.Ended = true })
+	s.change(func(m *fakemq.Manager) { m.Ended = true })
 	for _, lost := range []int{110, 116, 117} { // one that only a rebuild reads, and two that a restart does
 		s.must(os.Remove(s.path(lost)))
 	}
@@ -221,14 +221,14 @@ func TestExtentRestoreCutShort(t *testing.T) {
 
 	// The process dies: its part stays, and its record is open.
 	dead := &restorer{planner: newPlanner(s.order(connect.Plan, "saved"))}
-	dead.order = RestoreOrder{Order: dead.Order, Target: s.target, Segments: []string{observe.ExtentName(114)}}
+	dead.order = RestoreOrder{Order: dead.Order, Target: s.target, Segments: []string{mq.ExtentName(114)}}
 	seen, wanted, _, err := dead.choose(t.Context())
 	s.must(err)
 	s.must(s.ledger.Begin(t.Context(), dead.begun(wanted, []Restored{dead.intended(seen, wanted[0])})))
-	left := filepath.Join(s.log, ".mqhk-restore-"+observe.ExtentName(114))
+	left := filepath.Join(s.log, ".mqhk-restore-"+mq.ExtentName(114))
 	s.must(os.WriteFile(left, make([]byte, 5000), 0o600))
 	s.wants(s.apply("fast-startup"), "") // it hinders no run
-	list, err = s.restoreFor(connect.Apply, 0, observe.ExtentName(113))
+	list, err = s.restoreFor(connect.Apply, 0, mq.ExtentName(113))
 	if err != nil || restoredNumbers(list) != "113 done" {
 		t.Errorf("%+v, %v", list, err)
 	}
@@ -244,7 +244,7 @@ func TestExtentRestoreCutShort(t *testing.T) {
 // copyFile gives the file of an extent's copy.
 func (s *extentSite) copyFile(number int) string {
 	s.t.Helper()
-	files, err := filepath.Glob(filepath.Join(s.vault, "QM1.qm", "*"+observe.ExtentName(number)[:8]+"*"))
+	files, err := filepath.Glob(filepath.Join(s.vault, "QM1.qm", "*"+mq.ExtentName(number)[:8]+"*"))
 	s.must(err)
 	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, ".json") })
 	if len(files) != 1 {
@@ -279,7 +279,7 @@ func TestExtentRestoreDamaged(t *testing.T) {
 		t.Errorf("%v are there", names)
 	}
 	for e, err := range s.keeper.(store.Catalogue).Entries(t.Context(), "QM1") {
-		if s.must(err); (e.Problem != nil) != (e.Manifest.Segment == observe.ExtentName(113)) {
+		if s.must(err); (e.Problem != nil) != (e.Manifest.Segment == mq.ExtentName(113)) {
 			t.Errorf("%s: %v", e.Manifest.Segment, e.Problem)
 		}
 	}
@@ -290,7 +290,7 @@ func TestExtentsHeld(t *testing.T) {
 	manyProcesses(t)
 	s := newExtents(t, case18())
 	s.run(connect.Plan, "conservative")
-	hold, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Segment: observe.ExtentName(104), Reason: "a support case", By: "ann"})
+	hold, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Segment: mq.ExtentName(104), Reason: "a support case", By: "ann"})
 	s.must(err)
 	s.wants(s.apply("conservative"), each(100, 103, "delete N done"))
 	all, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration", By: "ann"})
@@ -307,7 +307,7 @@ func TestExtentsHeld(t *testing.T) {
 func TestExtentRestoreElsewhere(t *testing.T) {
 	s := newExtents(t, longMedia())
 	s.apply("fast-startup")
-	left := filepath.Join(s.log, ".mqhk-restore-"+observe.ExtentName(113))
+	left := filepath.Join(s.log, ".mqhk-restore-"+mq.ExtentName(113))
 	s.must(os.WriteFile(left, []byte("of the other host"), 0o600))
 	before := s.names()
 	tests := map[string]struct {
@@ -327,9 +327,9 @@ func TestExtentRestoreElsewhere(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s.change(func(m *standin.Manager) { m.Status, m.Ended = test.dspmq, !test.up })
+			s.change(func(m *fakemq.Manager) { m.Status, m.Ended = test.dspmq, !test.up })
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-				for _, names := range [][]string{nil, {observe.ExtentName(114)}} {
+				for _, names := range [][]string{nil, {mq.ExtentName(114)}} {
 					list, err := s.restoreFor(mode, 0, names...)
 					if !errors.Is(err, connect.ErrNotHere) || !strings.Contains(err.Error(), test.dspmq) || len(list) != 0 {
 						t.Errorf("mode %d, %v: %s, %v", mode, names, restoredNumbers(list), err)
@@ -338,8 +338,8 @@ func TestExtentRestoreElsewhere(t *testing.T) {
 			}
 		})
 	}
-	s.must(s.host.Behave("dspmq", standin.Failing))
-	s.change(func(m *standin.Manager) { m.Status, m.Ended = "", true })
+	s.must(s.host.Behave("dspmq", fakemq.Failing))
+	s.change(func(m *fakemq.Manager) { m.Status, m.Ended = "", true })
 	if list, err := s.restoreFor(connect.Apply, 0); !errors.Is(err, connect.ErrNotHere) {
 		t.Errorf("dspmq fails: %s, %v", restoredNumbers(list), err)
 	}
@@ -352,8 +352,8 @@ func TestExtentRestoreElsewhere(t *testing.T) {
 	}
 
 	for _, ended := range []string{"Ended normally", "Ended immediately", "Ended unexpectedly", "Ended preemptively"} {
-		s.change(func(m *standin.Manager) { m.Status, m.Ended = ended, true })
-		if list, err := s.restoreFor(connect.Apply, 0, observe.ExtentName(114)); err != nil || restoredNumbers(list) != "114 done" {
+		s.change(func(m *fakemq.Manager) { m.Status, m.Ended = ended, true })
+		if list, err := s.restoreFor(connect.Apply, 0, mq.ExtentName(114)); err != nil || restoredNumbers(list) != "114 done" {
 			t.Errorf("%s: %+v, %v", ended, list, err)
 		}
 		s.must(os.Remove(s.path(114)))

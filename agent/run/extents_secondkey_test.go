@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // rewrite changes a text in qm.ini.
@@ -32,18 +32,18 @@ func (s *extentSite) rewrite(old, now string) {
 // run says why.
 func TestExtentsStopWhen(t *testing.T) {
 	manyProcesses(t)
-	change := func(f func(*standin.Manager)) func(*extentSite) { return func(s *extentSite) { s.change(f) } }
+	change := func(f func(*fakemq.Manager)) func(*extentSite) { return func(s *extentSite) { s.change(f) } }
 	tests := []struct {
 		name   string
 		happen func(s *extentSite)
 		says   string
 	}{
-		{"it becomes a standby", change(func(m *standin.Manager) { m.Status = "Running as standby" }), "Running as standby"},
-		{"it runs elsewhere", change(func(m *standin.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "does not plainly run"},
-		{"it ends", change(func(m *standin.Manager) { m.Ended = true }), "does not plainly run"},
-		{"another of its name", change(func(m *standin.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "is not what it was"},
-		{"RECLOG went back", change(func(m *standin.Manager) { m.Restart = 105 }), "S0000105.LOG"},
-		{"MEDIALOG went back", change(func(m *standin.Manager) { m.Media = 115 }), "S0000115.LOG"},
+		{"it becomes a standby", change(func(m *fakemq.Manager) { m.Status = "Running as standby" }), "Running as standby"},
+		{"it runs elsewhere", change(func(m *fakemq.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "does not plainly run"},
+		{"it ends", change(func(m *fakemq.Manager) { m.Ended = true }), "does not plainly run"},
+		{"another of its name", change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "is not what it was"},
+		{"RECLOG went back", change(func(m *fakemq.Manager) { m.Restart = 105 }), "S0000105.LOG"},
+		{"MEDIALOG went back", change(func(m *fakemq.Manager) { m.Media = 115 }), "S0000115.LOG"},
 		{"CURRLOG is gone", func(s *extentSite) { s.must(os.Remove(s.path(130))) }, "S0000130.LOG"},
 		{"the control file is gone", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Log, "amqhlctl.lfh"))) }, "amqhlctl.lfh"},
 		{"a log of Db2", func(s *extentSite) { s.must(os.WriteFile(filepath.Join(s.log, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
@@ -51,11 +51,11 @@ func TestExtentsStopWhen(t *testing.T) {
 		{"the type is not clear", func(s *extentSite) { s.rewrite("LogType=LINEAR", "LogType=CIRCULAR") }, "LogType"},
 		{"the log was moved", func(s *extentSite) { s.rewrite("LogPath="+s.manager().Log, "LogPath=/elsewhere/QM1") }, "/elsewhere/QM1"},
 		{"qm.ini can't be read", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Data, "qm.ini"))) }, "qm.ini"},
-		{"runmqsc fails", func(s *extentSite) { s.must(s.host.Behave("runmqsc", standin.Failing)) }, "does not plainly run"},
-		{"half an answer", func(s *extentSite) { s.must(s.host.Behave("runmqsc", standin.Half)) }, ""},
-		{"another answers", func(s *extentSite) { s.must(s.host.Behave("runmqsc", standin.Another)) }, ""},
+		{"runmqsc fails", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Failing)) }, "does not plainly run"},
+		{"half an answer", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Half)) }, ""},
+		{"another answers", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Another)) }, ""},
 		{"a data backup is noted", func(s *extentSite) {
-			_, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: observe.ExtentName(101)})
+			_, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(101)})
 			s.must(err)
 		}, "may not go"},
 		{"a hold", func(s *extentSite) {
@@ -76,7 +76,7 @@ func TestExtentsStopWhen(t *testing.T) {
 					switch {
 					case what == opens && when == "before":
 						test.happen(s)
-					case what == removes && id.Name == observe.ExtentName(102) && when != "before":
+					case what == removes && id.Name == mq.ExtentName(102) && when != "before":
 						test.happen(s)
 						s.shift.Store(int64(lookAgain))
 					}
@@ -136,7 +136,7 @@ func TestExtentsProvenAgain(t *testing.T) {
 	s.run(connect.Plan, "conservative")
 	control := filepath.Join(s.manager().Log, "amqhlctl.lfh")
 	s.hook.before = func(what string, id recovery.SegmentID) {
-		if what == removes && id.Name == observe.ExtentName(102) {
+		if what == removes && id.Name == mq.ExtentName(102) {
 			s.must(os.Remove(control))
 			s.shift.Store(int64(lookAgain))
 		}
@@ -179,7 +179,7 @@ func TestChangedExtentStays(t *testing.T) {
 				s := newExtents(t, case18())
 				s.run(connect.Plan, "conservative")
 				s.hook.before = func(what string, id recovery.SegmentID) {
-					if what == when && (when == opens || id.Name == observe.ExtentName(104)) {
+					if what == when && (when == opens || id.Name == mq.ExtentName(104)) {
 						happen(s, s.path(104))
 					}
 				}
@@ -213,7 +213,7 @@ func TestExtentRemovedByOthers(t *testing.T) {
 	s := newExtents(t, case18())
 	s.run(connect.Plan, "conservative")
 	s.hook.before = func(what string, id recovery.SegmentID) {
-		if what == removes && id.Name == observe.ExtentName(104) {
+		if what == removes && id.Name == mq.ExtentName(104) {
 			s.must(os.Remove(s.path(104)))
 		}
 	}

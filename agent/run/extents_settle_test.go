@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -42,7 +42,7 @@ func batches(actions []plugins.Action) [][]plugins.Action {
 // action is one on an extent as it lies there now.
 func (s *extentSite) action(kind plugins.Kind, number int) plugins.Action {
 	s.t.Helper()
-	id := recovery.SegmentID{QueueManager: "QM1", Name: observe.ExtentName(number)}
+	id := recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
 	segment, ok := s.look().segment(id)
 	if !ok {
 		s.t.Fatalf("%d is not there", number)
@@ -128,7 +128,7 @@ func (s *extentSite) applierOn(policy string) *applier {
 // and tells the queue manager of what it still waits for.
 func TestExtentsDiedReporting(t *testing.T) {
 	manyProcesses(t)
-	s := newExtents(t, standin.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
+	s := newExtents(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
 	by := s.run(connect.Plan, "saved").Run.ID
 	seen := s.look()
 	copyOf := func(n int) {
@@ -141,7 +141,7 @@ func TestExtentsDiedReporting(t *testing.T) {
 	s.diesAfter(s.action(plugins.KindArchive, 100), s.action(plugins.KindMarkArchived, 100), // copied and told
 		s.action(plugins.KindArchive, 101), s.action(plugins.KindMarkArchived, 101), // copied, not told
 		s.action(plugins.KindArchive, 102)) // neither
-	s.change(func(m *standin.Manager) { m.Reported = []int{100} })
+	s.change(func(m *fakemq.Manager) { m.Reported = []int{100} })
 	want := "mark-archived 101 done, " + each(102, 105, "archive N done", "mark-archived N done")
 	s.wants(s.run(connect.Apply, "saved").Targets[0], want)
 	if open := s.settled(); len(open) != 0 {

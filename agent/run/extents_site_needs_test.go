@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Where the queue manager removes extents itself a noted backup keeps none from
@@ -32,7 +32,7 @@ func TestWhatOnlyTheSiteNeeds(t *testing.T) {
 				m.Reported = append(m.Reported, n)
 			}
 			s := newExtents(t, m)
-			_, err := s.ledger.AddNote(t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: observe.ExtentName(105), By: "ann"})
+			_, err := s.ledger.AddNote(t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(105), By: "ann"})
 			s.must(err)
 			s.wants(s.apply("fast-startup"), c.actions)
 			s.wants(s.apply("fast-startup"), c.second)

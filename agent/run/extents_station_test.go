@@ -15,11 +15,11 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/archive"
 )
@@ -70,7 +70,7 @@ policy "aggressive" {
 // folder and a ledger: all that a run needs, with real files.
 type extentSite struct {
 	*station
-	host  *standin.Host
+	host  *fakemq.Host
 	log   string // folder of the extents
 	state string // that of the ledger
 	hook  hook
@@ -79,13 +79,13 @@ type extentSite struct {
 }
 
 // case18 is the log of case 18: restart older than media.
-func case18() standin.Manager {
-	return standin.Manager{Name: "QM1", First: 100, Current: 130, Restart: 112, Media: 120}
+func case18() fakemq.Manager {
+	return fakemq.Manager{Name: "QM1", First: 100, Current: 130, Restart: 112, Media: 120}
 }
 
 // longMedia is a log whose media point lies before its restart point.
-func longMedia() standin.Manager {
-	return standin.Manager{Name: "QM1", First: 100, Current: 120, Restart: 115, Media: 108}
+func longMedia() fakemq.Manager {
+	return fakemq.Manager{Name: "QM1", First: 100, Current: 120, Restart: 115, Media: 108}
 }
 
 // manyProcesses is a test that asks the stand-ins again and again. With -short, as
@@ -98,12 +98,12 @@ func manyProcesses(t *testing.T) {
 	}
 }
 
-func newExtents(t *testing.T, m standin.Manager) *extentSite {
+func newExtents(t *testing.T, m fakemq.Manager) *extentSite {
 	t.Helper()
-	s := &extentSite{station: &station{t: t, text: extentPolicies, target: observe.Target{Name: m.Name, Platform: observe.Multiplatforms}}}
+	s := &extentSite{station: &station{t: t, text: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
 	s.now = func() time.Time { return time.Now().Add(time.Duration(s.shift.Load())) }
 	var err error
-	s.host, err = standin.New(filepath.Join(t.TempDir(), "with blanks"))
+	s.host, err = fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
 	s.must(err)
 	if m.Bytes == 0 {
 		m.Bytes = 8192
@@ -188,7 +188,7 @@ func extentOutcomes(t ledger.Target) string {
 	var list []string
 	for _, a := range t.Actions {
 		name := filepath.Base(a.Object)
-		if _, number, err := observe.ParseExtent(name); err == nil {
+		if _, number, err := mq.ParseExtent(name); err == nil {
 			name = strings.TrimLeft(name[1:8], "0")
 			if number == 0 {
 				name = "0"
@@ -204,33 +204,33 @@ func each(from, to int, words ...string) string {
 	var list []string
 	for n := from; n <= to; n++ {
 		for _, w := range words {
-			list = append(list, strings.ReplaceAll(w, "N", strings.TrimLeft(observe.ExtentName(n)[1:8], "0")))
+			list = append(list, strings.ReplaceAll(w, "N", strings.TrimLeft(mq.ExtentName(n)[1:8], "0")))
 		}
 	}
 	return strings.Join(list, ", ")
 }
 
 // change changes the queue manager as a test wants it.
-func (s *extentSite) change(f func(*standin.Manager)) {
+func (s *extentSite) change(f func(*fakemq.Manager)) {
 	s.t.Helper()
 	s.must(s.host.Change(s.target.Name, f))
 }
 
-func (s *extentSite) manager() standin.Manager {
+func (s *extentSite) manager() fakemq.Manager {
 	s.t.Helper()
 	m, err := s.host.Manager(s.target.Name)
 	s.must(err)
 	return m
 }
 
-func (s *extentSite) path(number int) string { return filepath.Join(s.log, observe.ExtentName(number)) }
+func (s *extentSite) path(number int) string { return filepath.Join(s.log, mq.ExtentName(number)) }
 
 // there gives the numbers of the S files, in the order of names.
 func (s *extentSite) there() []int {
 	s.t.Helper()
 	var numbers []int
 	for _, name := range s.names() {
-		if kind, number, err := observe.ParseExtent(name); err == nil && kind == observe.LogExtent {
+		if kind, number, err := mq.ParseExtent(name); err == nil && kind == mq.LogExtent {
 			numbers = append(numbers, number)
 		}
 	}
@@ -286,14 +286,14 @@ func (archiving) Check(context.Context, plugins.Request) ([]plugins.Complaint, e
 	return nil, nil
 }
 
-func (p archiving) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (p archiving) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	return p.Plugin.Plan(ctx, request, asHost{asker, progress})
 }
 
-func (p archiving) Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, progress func(string)) (plugins.Result, error) {
+func (p archiving) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
 	return p.Plugin.Confirm(ctx, action, asHost{asker, progress})
 }
 
-func (archiving) Perform(context.Context, plugins.Action, observe.Asker, func(context.Context, plugins.Command) (observe.Answer, error), func(string)) (plugins.Result, error) {
+func (archiving) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("it performs nothing")
 }

@@ -11,16 +11,16 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // tampered is a connection on which things go wrong.
 type tampered struct {
 	connect.Dialer
-	ask    func(n int, q observe.Question) error // before the nth question; an error is its answer
-	answer func(q observe.Question, a observe.Answer) observe.Answer
-	remove func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error)
+	ask    func(n int, q mq.Question) error // before the nth question; an error is its answer
+	answer func(q mq.Question, a mq.Answer) mq.Answer
+	remove func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
 
 	asked, removed *int
 }
@@ -50,11 +50,11 @@ type tamperedReader struct {
 	dialer *tampered
 }
 
-func (r tamperedReader) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (r tamperedReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	*r.dialer.asked++
 	if r.dialer.ask != nil {
 		if err := r.dialer.ask(*r.dialer.asked, q); err != nil {
-			return observe.Answer{}, err
+			return mq.Answer{}, err
 		}
 	}
 	answer, err := r.Reader.Ask(ctx, q)
@@ -69,9 +69,9 @@ type tamperedWriter struct {
 	dialer *tampered
 }
 
-func (w tamperedWriter) Remove(ctx context.Context, r connect.Removal) (observe.Answer, plugins.State, error) {
+func (w tamperedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
 	*w.dialer.removed++
-	next := func() (observe.Answer, plugins.State, error) { return w.Writer.Remove(ctx, r) }
+	next := func() (mq.Answer, plugins.State, error) { return w.Writer.Remove(ctx, r) }
 	if w.dialer.remove == nil {
 		return next()
 	}
@@ -106,28 +106,28 @@ func TestDeleteIsLookedAtAgain(t *testing.T) {
 	blind := false // from then on the list can't be had
 	tests := []struct {
 		name, second, says string
-		remove             func(next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error)
+		remove             func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
 	}{
-		{"still there, and the job ended", "failed", "still there", func(func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
-			return observe.Answer{}, plugins.Unknown, timeout(true)
+		{"still there, and the job ended", "failed", "still there", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			return mq.Answer{}, plugins.Unknown, timeout(true)
 		}},
-		{"still there, and the job may run", "unknown", "may still run", func(func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
-			return observe.Answer{}, plugins.Unknown, timeout(false)
+		{"still there, and the job may run", "unknown", "may still run", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			return mq.Answer{}, plugins.Unknown, timeout(false)
 		}},
-		{"gone", "done", "it is gone", func(next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		{"gone", "done", "it is gone", func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			_, _, _ = next()
-			return observe.Answer{}, plugins.Unknown, timeout(false)
+			return mq.Answer{}, plugins.Unknown, timeout(false)
 		}},
-		{"refused, and gone nevertheless", "done", "it is gone", func(next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		{"refused, and gone nevertheless", "done", "it is gone", func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			_, _, _ = next()
-			return observe.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
+			return mq.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
-		{"refused", "failed", "CPF705E", func(func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
-			return observe.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
+		{"refused", "failed", "CPF705E", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			return mq.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
-		{"not visible", "unknown", "does not tell", func(func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		{"not visible", "unknown", "does not tell", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			blind = true
-			return observe.Answer{}, plugins.Unknown, timeout(true)
+			return mq.Answer{}, plugins.Unknown, timeout(true)
 		}},
 	}
 	for _, test := range tests {
@@ -137,13 +137,13 @@ func TestDeleteIsLookedAtAgain(t *testing.T) {
 			blind = false
 			s.wrap = func(d connect.Dialer) connect.Dialer {
 				w := tamper(d)
-				w.ask = func(_ int, q observe.Question) error {
-					if blind && q.Language == observe.SQL {
-						return &observe.TimedOut{Question: q, After: time.Minute}
+				w.ask = func(_ int, q mq.Question) error {
+					if blind && q.Language == mq.SQL {
+						return &mq.TimedOut{Question: q, After: time.Minute}
 					}
 					return nil
 				}
-				w.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+				w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 					if n == 2 {
 						return test.remove(next)
 					}
@@ -206,13 +206,13 @@ func TestStoppedOnTheWay(t *testing.T) {
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
 		ending := false
-		w.ask = func(_ int, q observe.Question) error {
-			if ending && q.Language == observe.MQSC && strings.Contains(q.Text, "QMSTATUS") {
-				return &observe.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
+		w.ask = func(_ int, q mq.Question) error {
+			if ending && q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
+				return &mq.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
 			}
 			return nil
 		}
-		w.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			if n == 2 {
 				ending, shift = true, lookAgain
 			}
@@ -238,13 +238,13 @@ func TestStartedAnewOnTheWay(t *testing.T) {
 	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
-		w.answer = func(q observe.Question, a observe.Answer) observe.Answer {
-			if shift > 0 && q.Language == observe.MQSC {
+		w.answer = func(q mq.Question, a mq.Answer) mq.Answer {
+			if shift > 0 && q.Language == mq.MQSC {
 				a.Body = []byte(regexp.MustCompile(`STARTTI\([^)]*\)`).ReplaceAllString(string(a.Body), "STARTTI(23.59.58)"))
 			}
 			return a
 		}
-		w.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			if n == 2 {
 				shift = lookAgain
 			}

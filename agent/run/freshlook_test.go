@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // zoned gives digits as a user space has them, in EBCDIC.
@@ -34,24 +34,24 @@ func TestLookedAtBeforeAnythingIsDone(t *testing.T) {
 			s.must(err)
 		}},
 		{"it does not plainly run any more", finding.GuardRefused, func(_ *station, d *tampered) {
-			d.ask = func(_ int, q observe.Question) error {
-				if q.Language == observe.MQSC && strings.Contains(q.Text, "QMSTATUS") {
-					return &observe.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
+			d.ask = func(_ int, q mq.Question) error {
+				if q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
+					return &mq.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
 				}
 				return nil
 			}
 		}},
 		{"the receivers can't be listed", finding.GuardRefused, func(_ *station, d *tampered) {
-			d.ask = func(_ int, q observe.Question) error {
-				if q.Language == observe.SQL && strings.Contains(q.Text, "RECEIVER") {
-					return &observe.TimedOut{Question: q, After: time.Minute}
+			d.ask = func(_ int, q mq.Question) error {
+				if q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
+					return &mq.TimedOut{Question: q, After: time.Minute}
 				}
 				return nil
 			}
 		}},
 		{"a recovery point went back", finding.RunStopped, func(_ *station, d *tampered) {
-			d.answer = func(q observe.Question, a observe.Answer) observe.Answer {
-				if q.Language == observe.UsrSpc { // AMQJRNINF
+			d.answer = func(q mq.Question, a mq.Answer) mq.Answer {
+				if q.Language == mq.UsrSpc { // AMQJRNINF
 					a.Body = slices.Concat(a.Body[:4], zoned("000000"), a.Body[10:20], zoned("20260601080000000"))
 				}
 				return a

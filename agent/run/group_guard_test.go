@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/plugins"
@@ -59,7 +59,7 @@ func (g *groupSite) lie(kind plugins.Kind, names ...string) {
 	}
 }
 
-func (g *groupSite) bind(b Binding) { g.binds = func(observe.Target) []Binding { return []Binding{b} } }
+func (g *groupSite) bind(b Binding) { g.binds = func(mq.Target) []Binding { return []Binding{b} } }
 
 // newerBackups makes archive logs 3 and 4 unneeded but for the older page set backup.
 func (g *groupSite) newerBackups() {
@@ -205,7 +205,7 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	g.must(err)
 	g.scratch(deleted)
 	g.open(func(e *sim.Estate) {
-		_, err := e.Submit(t.Context(), observe.Question{Language: observe.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
+		_, err := e.Submit(t.Context(), mq.Question{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
 		g.must(err)
 	})
 	after, err := applier.look(t.Context())

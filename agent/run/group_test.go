@@ -16,11 +16,11 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/archive"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
@@ -87,7 +87,7 @@ type groupSite struct {
 	tamper func(*plugins.Plan) // changes the archive plugin's plan
 
 	mu      sync.Mutex
-	queries map[observe.Question]int // sent to the group
+	queries map[mq.Question]int // sent to the group
 }
 
 // newGroupSite returns a group whose members each have seven archive logs in two
@@ -95,7 +95,7 @@ type groupSite struct {
 // earlier logs, so 1 and 2 are unneeded. Archive logs expire after retention days.
 func newGroupSite(t *testing.T, retention int) *groupSite {
 	t.Helper()
-	g := &groupSite{station: &station{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[observe.Question]int{}}
+	g := &groupSite{station: &station{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Question]int{}}
 	testrun.Fixture(t, fmt.Sprint("group ", retention), g.dir, func() {
 		e, err := sim.Create(t.Context(), g.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
 		g.must(err)
@@ -194,7 +194,7 @@ func (g *groupSite) order(mode connect.Mode, names ...string) Order {
 	dial := connect.Hosted(countingDialer{connect.NewEstates().ZOS(g.dir), g}, Knowledge{Ledger: g.ledger})
 	g.runs++
 	return Order{
-		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: chosen, Targets: []observe.Target{g.target}, Ledger: g.ledger,
+		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: chosen, Targets: []mq.Target{g.target}, Ledger: g.ledger,
 		Gate: connect.New(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Binds: g.binds,
 		After: func(time.Duration) <-chan time.Time {
 			g.t.Error("the run slept instead of advancing the simulated clock")
@@ -225,7 +225,7 @@ type countingReader struct {
 	site *groupSite
 }
 
-func (r countingReader) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (r countingReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	r.site.mu.Lock()
 	r.site.queries[q]++
 	r.site.mu.Unlock()
@@ -254,7 +254,7 @@ type groupPlugin struct {
 
 func (p groupPlugin) Describe() plugins.Description { return p.plugin.Describe() }
 
-func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	plan, err := p.plugin.Plan(ctx, request, asHost{asker, progress})
 	if p.tamper != nil {
 		p.tamper(&plan)
@@ -262,7 +262,7 @@ func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, asker ob
 	return plan, err
 }
 
-func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, progress func(string)) (plugins.Result, error) {
+func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
 	return p.plugin.Confirm(ctx, action, asHost{asker, progress})
 }
 
@@ -292,7 +292,7 @@ func TestGroupIsObservedOncePerRun(t *testing.T) {
 		g.run(mode, names...)
 		for q, n := range g.queries {
 			most = max(most, n)
-			if q.Language == observe.Job && q.QueueManager == "QM01" {
+			if q.Language == mq.Job && q.QueueManager == "QM01" {
 				prints = n
 			}
 		}
@@ -376,7 +376,7 @@ func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 }
 
 func TestGroupHasNoStores(t *testing.T) {
-	target := observe.Target{Name: "QSG1", Platform: observe.ZOS, Group: true}
+	target := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}
 	_, restoreErr := Restore(t.Context(), RestoreOrder{Target: target})
 	_, pruneErr := Prune(t.Context(), PruneOrder{Target: target})
 	if !errors.Is(restoreErr, connect.ErrNoStores) || !errors.Is(pruneErr, connect.ErrNoStores) {

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -50,12 +50,12 @@ type watchedWriter struct {
 	hands *hands
 }
 
-func (w watchedWriter) Do(ctx context.Context, c plugins.Command) (observe.Answer, plugins.State, error) {
+func (w watchedWriter) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
 	w.hands.sent = append(w.hands.sent, c.Text)
 	return w.Writer.Do(ctx, c)
 }
 
-func (w watchedWriter) Remove(ctx context.Context, r connect.Removal) (observe.Answer, plugins.State, error) {
+func (w watchedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
 	if w.hands.remove != nil {
 		w.hands.remove(ctx, r.Segment, r.Unsaved)
 	}

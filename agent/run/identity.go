@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -180,10 +180,10 @@ func coversExtent(argument, name string) bool {
 	first, last, _ := strings.Cut(argument, "..")
 	first, _, _ = strings.Cut(first, "@")
 	last, _, _ = strings.Cut(last, "@")
-	_, from, errFrom := observe.ParseExtent(first)
-	_, to, errTo := observe.ParseExtent(last)
-	_, number, err := observe.ParseExtent(name)
-	return argument == name || errors.Join(errFrom, errTo, err) == nil && observe.ExtentDistance(from, number) >= 0 && observe.ExtentDistance(number, to) >= 0
+	_, from, errFrom := mq.ParseExtent(first)
+	_, to, errTo := mq.ParseExtent(last)
+	_, number, err := mq.ParseExtent(name)
+	return argument == name || errors.Join(errFrom, errTo, err) == nil && mq.ExtentDistance(from, number) >= 0 && mq.ExtentDistance(number, to) >= 0
 }
 
 func otherLogError(candidates []stored, seen look) error {

@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 func (s *extentSite) restartLog() {
-	s.change(func(m *standin.Manager) { m.Begun = "LOGSTRDA(2026-05-02) LOGSTRTI(08:00:00) LOGSTRL(<0:0:9:0>)" })
+	s.change(func(m *fakemq.Manager) { m.Begun = "LOGSTRDA(2026-05-02) LOGSTRTI(08:00:00) LOGSTRL(<0:0:9:0>)" })
 }
 
 // Earlier versions archived an extent again after each restart.
@@ -30,7 +30,7 @@ func TestRestoreMergesCopiesOfOneLog(t *testing.T) {
 func TestRestoreFromOtherLogNeedsChecksum(t *testing.T) {
 	s := archived(t)
 	checksum := s.contents(110, 110)[110]
-	s.change(func(m *standin.Manager) { m.ID = "QM1_2026-05-11_11.11.11" })
+	s.change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-11_11.11.11" })
 	s.must(os.Remove(s.path(110)))
 	for _, argument := range []string{"S0000110.LOG", "S0000109.LOG..S0000111.LOG"} {
 		if _, err := s.restoreFor(connect.Apply, 0, argument); !errors.Is(err, ErrOtherLog) {

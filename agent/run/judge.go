@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -31,7 +31,7 @@ func (r *planner) judge(ctx context.Context, j job, p *jobPlan, seen *observatio
 		return err
 	}
 	p.observed()
-	p.record.Windows = observe.IsWindowsPath(p.seen.Directory)
+	p.record.Windows = mq.IsWindowsPath(p.seen.Directory)
 	if r.Gate.Mode() == connect.Apply { // a start between the plan and the first delete is noticed too
 		p.seen.readStart(ctx, view, j.target)
 	}

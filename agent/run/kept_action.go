@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -29,9 +29,9 @@ type KeptAction struct {
 
 // KeptCommand is a plugins.Command.
 type KeptCommand struct {
-	Language     observe.Language `json:"language"`
-	QueueManager string           `json:"queue_manager"`
-	Text         string           `json:"text"`
+	Language     mq.Language `json:"language"`
+	QueueManager string      `json:"queue_manager"`
+	Text         string      `json:"text"`
 }
 
 // KeptSegment is a recovery.SegmentID.

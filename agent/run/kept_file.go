@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // ErrPlanExists says that a plan would be written over a file.
@@ -47,7 +47,7 @@ func WriteKept(path string, k Kept) error {
 		return fmt.Errorf("writing the plan to %s: %w", path, err)
 	}
 	folder := filepath.Dir(absolute)
-	if err := writeKept(planFolder{disk.At(folder), folder}, filepath.Base(absolute), k); err != nil {
+	if err := writeKept(planFolder{fsys.At(folder), folder}, filepath.Base(absolute), k); err != nil {
 		return fmt.Errorf("writing the plan to %s: %w", path, err)
 	}
 	return nil
@@ -56,12 +56,12 @@ func WriteKept(path string, k Kept) error {
 // linking is a tree of files in which one can be given a second name, unless
 // another file has it (fs.ErrExist).
 type linking interface {
-	disk.FS
+	fsys.FS
 	Link(from, to string) error
 }
 
 type planFolder struct {
-	disk.FS
+	fsys.FS
 	path string
 }
 
@@ -76,7 +76,7 @@ func writeKept(files linking, name string, k Kept) error {
 	if err != nil {
 		return err
 	}
-	part := name + "." + rand.Text() + disk.NewSuffix
+	part := name + "." + rand.Text() + fsys.NewSuffix
 	f, err := files.Create(part)
 	if err != nil {
 		return err

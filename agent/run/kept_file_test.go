@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // A plan is never written over another file, also by one of several who write
@@ -71,7 +71,7 @@ func TestFilesThatAreNoPlans(t *testing.T) {
 
 // crashing is a disk that forgets what was not synced. It has no second names:
 // there a link takes the first name away, which its maker is about to do.
-type crashing struct{ *crashdisk.Disk }
+type crashing struct{ *crashtest.Disk }
 
 func (c crashing) Link(from, to string) error {
 	if _, err := c.Contents(to); err == nil {
@@ -95,8 +95,8 @@ func TestWriteKeptSurvivesACrashAnywhere(t *testing.T) {
 	done := false
 	for stop := 0; !done; stop++ {
 		for seed := range 9 {
-			d := crashdisk.New()
-			d.Fault(crashdisk.FailAfter(stop, crashdisk.ErrPower))
+			d := crashtest.New()
+			d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
 			err := writeKept(crashing{d}, "friday.plan", k)
 			d.Fault(nil)
 			switch r := rand.New(rand.NewPCG(uint64(seed), 4)); seed % 3 {
@@ -107,7 +107,7 @@ func TestWriteKeptSurvivesACrashAnywhere(t *testing.T) {
 			default:
 				d.CrashScattered(r)
 			}
-			got, missing := disk.ReadAll(d, "friday.plan")
+			got, missing := fsys.ReadAll(d, "friday.plan")
 			switch {
 			case missing == nil && !bytes.Equal(got, text):
 				t.Fatalf("stopped at operation %d: %d bytes of %d", stop, len(got), len(text))

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
@@ -77,7 +77,7 @@ func planOn(inv recovery.Inventory) plugins.Plan {
 
 func keptJob() job {
 	return job{
-		target: observe.Target{Name: "ORDERS", Platform: observe.IBMi},
+		target: mq.Target{Name: "ORDERS", Platform: mq.IBMi},
 		policy: policies.Policy{Name: "conservative"},
 		task:   policies.Task{Name: "receivers", Plugin: "journal", Strategy: recovery.Conservative},
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -86,8 +86,8 @@ func oldestOf(line []recovery.Segment, needs []recovery.Need, kind string) (Kept
 func (m KeptMark) earlier(than KeptMark) bool {
 	source, _, _ := strings.Cut(m.Source, " ")
 	other, _, _ := strings.Cut(than.Source, " ")
-	now, errNow := observe.ParseStamp(m.Entry)
-	then, errThen := observe.ParseStamp(than.Entry)
+	now, errNow := mq.ParseStamp(m.Entry)
+	then, errThen := mq.ParseStamp(than.Entry)
 	return m.Segment == than.Segment && source == other && errNow == nil && errThen == nil &&
 		!now.IsZero() && now.Second().Before(then.Second().Time)
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Knowledge answers what only the host knows: STORE from the stores' manifests,
@@ -20,10 +20,10 @@ type Knowledge struct {
 }
 
 // Ask answers a question in one of the host's languages; any other is
-// observe.NotAnswered.
-func (k Knowledge) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+// mq.NotAnswered.
+func (k Knowledge) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	switch {
-	case q.Language == observe.Store:
+	case q.Language == mq.Store:
 		stores := make([]store.Store, 0, len(k.Stores))
 		var missing error
 		for _, name := range slices.Sorted(maps.Keys(k.Stores)) {
@@ -32,13 +32,13 @@ func (k Knowledge) Ask(ctx context.Context, q observe.Question) (observe.Answer,
 		}
 		body, err := store.Manifests(ctx, stores, q.QueueManager)
 		if err := errors.Join(missing, err); err != nil {
-			return observe.Answer{Body: body}, &observe.Failed{Question: q, Body: []byte(err.Error())}
+			return mq.Answer{Body: body}, &mq.Failed{Question: q, Body: []byte(err.Error())}
 		}
-		return observe.Answer{Body: body}, nil
+		return mq.Answer{Body: body}, nil
 	case !q.Language.OfHost():
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	case k.Ledger == nil:
-		return observe.Answer{}, nil
+		return mq.Answer{}, nil
 	default:
 		return k.Ledger.Ask(ctx, q)
 	}

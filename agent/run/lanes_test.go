@@ -15,9 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/host"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // begins plans with plugins that take a minute for each task and then fail so. It
@@ -61,7 +61,7 @@ func TestLanes(t *testing.T) {
 		"two policies": {manyPlugins("a", "b") + again("a"), false, said, map[string][]int{"a": {0, 1, 2, 3}, "b": {0, 1}}},
 		"in turn":      {manyPlugins("a", "b") + again("a"), true, said, map[string][]int{"a": {0, 1, 4, 5}, "b": {2, 3}}},
 		"one that hangs": {
-			manyPlugins("a") + again("a"), false, &host.DeadlineError{Plugin: "a", Call: "Plan", After: time.Minute},
+			manyPlugins("a") + again("a"), false, &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", After: time.Minute},
 			map[string][]int{"a": {0, 1}},
 		},
 	} {
@@ -78,9 +78,9 @@ func TestLanes(t *testing.T) {
 // slowTarget takes a minute for each answer.
 type slowTarget struct{}
 
-func (slowTarget) Ask(context.Context, observe.Question) (observe.Answer, error) {
+func (slowTarget) Ask(context.Context, mq.Question) (mq.Answer, error) {
 	time.Sleep(time.Minute)
-	return observe.Answer{}, nil
+	return mq.Answer{}, nil
 }
 
 // A question has been on its way for ten seconds when a second one is put.
@@ -104,12 +104,12 @@ func TestWhoWaitsForAQuestion(t *testing.T) {
 			}
 			var wait sync.WaitGroup
 			defer wait.Wait()
-			wait.Go(func() { _, _ = first.Ask(t.Context(), observe.Question{Language: observe.MQSC, Text: "DISPLAY GROUP"}) })
+			wait.Go(func() { _, _ = first.Ask(t.Context(), mq.Question{Language: mq.MQSC, Text: "DISPLAY GROUP"}) })
 			time.Sleep(10 * time.Second)
 			ctx, cancel := context.WithTimeout(t.Context(), c.limit)
 			defer cancel()
 			began := time.Now()
-			if _, err := second.Ask(ctx, observe.Question{Language: observe.MQSC, Text: c.text}); !errors.Is(err, c.err) || time.Since(began) != c.want {
+			if _, err := second.Ask(ctx, mq.Question{Language: mq.MQSC, Text: c.text}); !errors.Is(err, c.err) || time.Since(began) != c.want {
 				t.Errorf("%s: %v after %s, want %v after %s", name, err, time.Since(began), c.err, c.want)
 			}
 		})

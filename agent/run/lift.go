@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -16,7 +17,7 @@ import (
 // notes).
 //
 // Only an apply does so: a dry run changes nothing, holds included.
-func (r *planner) lift(ctx context.Context, target observe.Target, seen *observation) error {
+func (r *planner) lift(ctx context.Context, target mq.Target, seen *observation) error {
 	if !r.recorded || r.Gate.Mode() != connect.Apply {
 		return nil
 	}

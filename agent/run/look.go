@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -21,7 +22,7 @@ type look struct {
 }
 
 // lookAt observes a target through its driver.
-func lookAt(ctx context.Context, asker observe.Asker, target observe.Target, task platform.Retention) (look, error) {
+func lookAt(ctx context.Context, asker mq.Asker, target mq.Target, task platform.Retention) (look, error) {
 	driver := drivers.For(target)
 	snapshot, err := driver.Observe(ctx, asker, target, task)
 	if err != nil {
@@ -46,7 +47,7 @@ func newLook(snapshot platform.Snapshot) look {
 
 // readStart records the queue manager's start time, so that a restart between two
 // snapshots is detected. A restart does not matter where positions are stable.
-func (l *look) readStart(ctx context.Context, asker observe.Asker, target observe.Target) {
+func (l *look) readStart(ctx context.Context, asker mq.Asker, target mq.Target) {
 	if !l.stable {
 		l.started = observe.ReadStart(ctx, asker, target)
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -14,15 +14,15 @@ type lie struct {
 	name string
 	code finding.Code
 	says string
-	lie  func(ctx context.Context, plan *plugins.Plan, asker observe.Asker)
+	lie  func(ctx context.Context, plan *plugins.Plan, asker mq.Asker)
 }
 
 // harmless is a command that may be sent by itself.
-var harmless = plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: recordImages}
+var harmless = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}
 
 // one has a plan hold one action beside its own.
 func one(name, says string, a plugins.Action) lie {
-	return lie{name, finding.ActionRefused, says, func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+	return lie{name, finding.ActionRefused, says, func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 		p.Actions = append([]plugins.Action{a}, p.Actions...)
 	}}
 }
@@ -30,7 +30,7 @@ func one(name, says string, a plugins.Action) lie {
 // turned has every receiver deleted that the plugin deletes, each in a way that
 // is not allowed.
 func turned(name, says string, turn func(a *plugins.Action)) lie {
-	return lie{name, finding.ActionRefused, says, func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+	return lie{name, finding.ActionRefused, says, func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 		for i := range p.Actions {
 			turn(&p.Actions[i])
 		}
@@ -41,7 +41,7 @@ func turned(name, says string, turn func(a *plugins.Action)) lie {
 // action has to be: who plans it is wrong in the rest too.
 var malformed = []lie{
 	one("no ID", "has no ID", plugins.Action{Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmless}),
-	{"an ID that stands twice", finding.ActionRefused, "another action has its ID", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+	{"an ID that stands twice", finding.ActionRefused, "another action has its ID", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 		p.Actions = append(p.Actions, plugins.Action{ID: p.Actions[0].ID, Kind: plugins.KindAlert})
 	}},
 	one("less than no time", "less than no time", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmless, Within: -time.Second}),
@@ -52,11 +52,11 @@ var malformed = []lie{
 	one("an alert with a command", "comes with a command", plugins.Action{ID: "x", Kind: plugins.KindAlert, QueueManager: "ORDERS", Command: harmless}),
 	turned("a delete labelled as another's", `labelled "STOCK"`, func(a *plugins.Action) { a.QueueManager = "STOCK" }),
 	one("a command for another queue manager", `is for "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS",
-		Command: plugins.Command{Language: observe.CL, QueueManager: "STOCK", Text: recordImages}}),
+		Command: plugins.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
 	one("a custom command for another queue manager", `is for "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS",
-		Command: plugins.Command{Language: observe.CL, QueueManager: "STOCK", Text: recordImages}}),
+		Command: plugins.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
 	one("a display as a command", "has to be a change", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS",
-		Command: plugins.Command{Language: observe.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"}}),
+		Command: plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"}}),
 	one("a kind that nobody knows", "did not describe", plugins.Action{ID: "x", Kind: "perhaps"}),
 	turned("a delete with a command", "comes with a command", func(a *plugins.Action) { a.Command = harmless }),
 	turned("an archive of another's segment", "not the target", func(a *plugins.Action) {
@@ -65,7 +65,7 @@ var malformed = []lie{
 	turned("an archive with a command", "comes with a command", func(a *plugins.Action) {
 		a.Kind, a.Store, a.Command = plugins.KindArchive, "vault", harmless
 	}),
-	{"a delete of what its own verdict keeps", finding.ActionRefused, "own verdict keeps", func(_ context.Context, p *plugins.Plan, _ observe.Asker) {
+	{"a delete of what its own verdict keeps", finding.ActionRefused, "own verdict keeps", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 		for m := range p.Decision.Managers {
 			for i := range p.Decision.Managers[m].Verdicts {
 				p.Decision.Managers[m].Verdicts[i].Kind = 0 // keep

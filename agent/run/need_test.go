@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
@@ -21,7 +21,7 @@ func extents() recovery.Inventory {
 	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true, Weakest: recovery.FastStartup}
 	for i := range 6 {
 		inv.Segments = append(inv.Segments, recovery.Segment{
-			ID:   recovery.SegmentID{QueueManager: "QM1", Name: observe.ExtentName(100 + i)},
+			ID:   recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(100 + i)},
 			From: recovery.Position(i + 1), To: recovery.Position(i + 1), Bytes: 100, State: recovery.Online,
 		})
 	}
@@ -33,7 +33,7 @@ func extents() recovery.Inventory {
 // roomOf asks for room on the log of extents.
 func roomOf(need int64, change func(*planner, *job, *jobPlan)) ledger.Target {
 	r := newPlanner(Order{Need: need, Gate: connect.New(connect.Plan, nil)})
-	j := job{target: observe.Target{Name: "QM1", Platform: observe.Multiplatforms}, policy: policies.Policy{Name: "site"},
+	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault"}}
 	j.request.Promise = recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	p := jobPlan{seen: look{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extents()}}}}
@@ -68,7 +68,7 @@ func TestRoom(t *testing.T) {
 		{name: "the site saves", need: 300, change: func(r *planner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "the site saves them first", met: true},
 		{name: "another policy binds too", need: 300, change: func(r *planner, _ *job, _ *jobPlan) {
-			r.Binds = func(observe.Target) []Binding {
+			r.Binds = func(mq.Target) []Binding {
 				return []Binding{{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
 			}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which applies on this target too, keeps 2 of them", met: true},
@@ -87,7 +87,7 @@ func TestRoom(t *testing.T) {
 			p.seen.Inventories[0].Open = []finding.Finding{finding.New(finding.NotAnswered, "QM1: nobody answered")}
 		}, blocked: "nothing goes: QM1: nobody answered"},
 		{name: "nobody can look there", need: 100, change: func(_ *planner, j *job, p *jobPlan) {
-			j.target.Platform, p.seen.Inventories = observe.ZOS, nil
+			j.target.Platform, p.seen.Inventories = mq.ZOS, nil
 		}, blocked: "on zos nobody can tell"},
 	}
 	for _, test := range tests {
@@ -192,7 +192,7 @@ func TestRoomReuse(t *testing.T) {
 // What carries a step out is the run of the policy, after no more than what
 // the step gives up was changed in it.
 func TestCarryOut(t *testing.T) {
-	j := job{target: observe.Target{Name: "QM1", Platform: observe.Multiplatforms}, policy: policies.Policy{Name: "site"},
+	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents"}, request: plugins.Request{Promise: recovery.Promise{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
 	if got, want := carryOut(j, j.request.Promise), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
 		t.Errorf("%s, want %s", got, want)

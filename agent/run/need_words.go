@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -72,8 +72,8 @@ func loosened(from, to recovery.Promise) []string {
 
 // hint says what a person can do about what no step frees; empty: nothing, or
 // nothing that is worth the words.
-func hint(platform observe.Platform, rest recovery.Rest) string {
-	multiplatforms := platform == observe.Multiplatforms
+func hint(platform mq.Platform, rest recovery.Rest) string {
+	multiplatforms := platform == mq.Multiplatforms
 	switch reason := rest.Verdict.Reason; {
 	case reason == string(finding.OnHold):
 		return "mqhk hold list shows the hold, mqhk hold lift ID ends it"

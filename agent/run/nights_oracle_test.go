@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // link is a receiver that the journal has or had.
@@ -73,7 +73,7 @@ func (c *chain) look(ctx context.Context, dir string) error {
 	if err := e.Close(ctx); err != nil {
 		return err
 	}
-	opened, err := os400.Open(os400.Options{Disk: disk.ReadOnly(disk.At(filepath.Join(dir, "systems", system))), Now: time.Now})
+	opened, err := os400.Open(os400.Options{Disk: fsys.ReadOnly(fsys.At(filepath.Join(dir, "systems", system))), Now: time.Now})
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // nights is a site that lives night after night under one policy.

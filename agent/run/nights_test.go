@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // skipSequentialIfShort skips a test of many consecutive runs under -short, which

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -12,7 +12,7 @@ import (
 // silent is a plugin that plans for no queue manager's log.
 type silent struct{ keeper }
 
-func (silent) Plan(_ context.Context, request plugins.Request, _ observe.Asker, _ func(string)) (plugins.Plan, error) {
+func (silent) Plan(_ context.Context, request plugins.Request, _ mq.Asker, _ func(string)) (plugins.Plan, error) {
 	return plugins.Plan{Decision: recovery.Decision{Promise: request.Promise}}, nil
 }
 

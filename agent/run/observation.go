@@ -9,17 +9,18 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // observation is what one target was asked in one run. Several policies are
 // planned on the same answers: each plays them from the beginning, and only
 // what nobody asked before is asked of the target.
 type observation struct {
-	asker observe.Asker
+	asker mq.Asker
 
 	mu        sync.Mutex // of the questions, and of what the views note
-	questions map[observe.Question]*question
+	questions map[mq.Question]*question
 }
 
 // question holds the answers to one question, in the order in which they came.
@@ -29,17 +30,17 @@ type question struct {
 }
 
 type answered struct {
-	answer observe.Answer
+	answer mq.Answer
 	err    error
 }
 
-func newObservation(asker observe.Asker) *observation {
-	return &observation{asker: asker, questions: make(map[observe.Question]*question)}
+func newObservation(asker mq.Asker) *observation {
+	return &observation{asker: asker, questions: make(map[mq.Question]*question)}
 }
 
 // question gives the one that a text stands for, whatever its case and blanks.
-func (o *observation) question(q observe.Question) *question {
-	q.Text = observe.Fold(q.Text)
+func (o *observation) question(q mq.Question) *question {
+	q.Text = classify.Fold(q.Text)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.questions[q] == nil {
@@ -65,11 +66,11 @@ type view struct {
 
 // Ask gives the answer that the question had at this point in an earlier
 // view, or asks the target.
-func (v *view) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (v *view) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	o := v.observation
 	if refused := display(q); refused != nil {
 		v.Refused(refused)
-		return observe.Answer{}, refused
+		return mq.Answer{}, refused
 	}
 	known := v.next(ctx, q)
 	o.mu.Lock()
@@ -77,7 +78,7 @@ func (v *view) Ask(ctx context.Context, q observe.Question) (observe.Answer, err
 	if known.err == nil && known.answer.At.After(v.newest) {
 		v.newest = known.answer.At
 	}
-	if errors.As(known.err, new(*observe.NotAnswered)) && !slices.Contains(v.unanswered, q.String()) {
+	if errors.As(known.err, new(*mq.NotAnswered)) && !slices.Contains(v.unanswered, q.String()) {
 		v.unanswered = append(v.unanswered, q.String())
 	}
 	return known.answer, known.err
@@ -86,7 +87,7 @@ func (v *view) Ask(ctx context.Context, q observe.Question) (observe.Answer, err
 // next gives the answer that is due. A view has one question at a time on its way, so that
 // looking is no load, and no question is on its way twice. For any other question of
 // another view it does not wait: the time of its plugin runs meanwhile.
-func (v *view) next(ctx context.Context, q observe.Question) answered {
+func (v *view) next(ctx context.Context, q mq.Question) answered {
 	known := v.observation.question(q)
 	if err := v.turn.Acquire(ctx, 1); err != nil {
 		return answered{err: err}
@@ -109,19 +110,19 @@ func (v *view) next(ctx context.Context, q observe.Question) answered {
 }
 
 // display refuses a question that is not a display, or that nobody knows.
-func display(q observe.Question) *observe.Refused {
-	class, _, err := observe.Classify(q.Language, q.Text)
+func display(q mq.Question) *mq.Refused {
+	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
-		return &observe.Refused{Question: q, Why: err.Error()}
-	case class != observe.Display:
-		return &observe.Refused{Question: q, Why: "it is a " + class.String() + ", not a display"}
+		return &mq.Refused{Question: q, Why: err.Error()}
+	case class != classify.Display:
+		return &mq.Refused{Question: q, Why: "it is a " + class.String() + ", not a display"}
 	}
 	return nil
 }
 
 // Refused notes a question that was not asked because it is no display.
-func (v *view) Refused(r *observe.Refused) {
+func (v *view) Refused(r *mq.Refused) {
 	v.observation.mu.Lock()
 	defer v.observation.mu.Unlock()
 	v.refused = append(v.refused, r.Error())
@@ -158,7 +159,7 @@ type targetState struct {
 
 // observation returns an observation that replays the responses given to earlier
 // tasks and sends other queries to reader.
-func (t *targetState) observation(reader observe.Asker) *observation {
+func (t *targetState) observation(reader mq.Asker) *observation {
 	if t.responses == nil {
 		t.responses = newObservation(reader)
 	}
@@ -171,9 +172,9 @@ func (t *targetState) invalidate() { t.responses = nil }
 
 // cachedAsker bypasses the cache for the agent's own state, which changes between
 // tasks without any action on the target.
-type cachedAsker struct{ cached, direct observe.Asker }
+type cachedAsker struct{ cached, direct mq.Asker }
 
-func (c cachedAsker) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (c cachedAsker) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
 		return c.direct.Ask(ctx, q)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -21,7 +21,7 @@ type Order struct {
 	ID       string
 	Host     string // of this process
 	Policies []policies.Policy
-	Targets  []observe.Target
+	Targets  []mq.Target
 	Stores   map[string]connect.Store // what statements need of those that are configured, by name
 	Gate     connect.Gate
 	// Simulated names the targets that are no real queue managers.
@@ -50,7 +50,7 @@ type Order struct {
 	// Binds gives what the tasks of the configuration that apply on schedule
 	// promise a target: each binds the guard beside the task that runs.
 	// nil: none does.
-	Binds func(observe.Target) []Binding
+	Binds func(mq.Target) []Binding
 	// ConfigChanged reports whether the configuration files differ from those
 	// that this order was built from. An apply calls it before each action or batch
 	// of deletions and stops if they do. nil: the order was not built from files.
@@ -77,21 +77,21 @@ type Plugin interface {
 	Describe() plugins.Description
 	SHA256() string
 	Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error)
-	Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error)
+	Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error)
 	// Confirms tells whether Confirm can be called, Performs whether Perform can.
 	Confirms() bool
-	Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, progress func(string)) (plugins.Result, error)
+	Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error)
 	Performs() bool
 	// Perform has the plugin do its own action; through do it can send the
 	// action's command and no other.
-	Perform(ctx context.Context, action plugins.Action, asker observe.Asker,
-		do func(context.Context, plugins.Command) (observe.Answer, error), progress func(string)) (plugins.Result, error)
+	Perform(ctx context.Context, action plugins.Action, asker mq.Asker,
+		do func(context.Context, plugins.Command) (mq.Answer, error), progress func(string)) (plugins.Result, error)
 	Stop() error
 }
 
 // job is one task of one policy on one target.
 type job struct {
-	target  observe.Target
+	target  mq.Target
 	policy  policies.Policy
 	task    policies.Task
 	request plugins.Request

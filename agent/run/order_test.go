@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -26,12 +26,12 @@ func TestOrderIsTheHosts(t *testing.T) {
 	}
 	t.Run("a failure", func(t *testing.T) {
 		s := ready(t)
-		s.plugin = liar{lie: func(_ context.Context, p *plugins.Plan, _ observe.Asker) { unchained(p) }}
+		s.plugin = liar{lie: func(_ context.Context, p *plugins.Plan, _ mq.Asker) { unchained(p) }}
 		s.wrap = func(d connect.Dialer) connect.Dialer {
 			w := tamper(d)
-			w.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+			w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 				if n == 2 {
-					return observe.Answer{}, plugins.Failed, errors.New("CPF705E")
+					return mq.Answer{}, plugins.Failed, errors.New("CPF705E")
 				}
 				return next()
 			}
@@ -49,7 +49,7 @@ func TestOrderIsTheHosts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := ready(t)
-			s.plugin = liar{lie: func(_ context.Context, p *plugins.Plan, _ observe.Asker) { lie(p) }}
+			s.plugin = liar{lie: func(_ context.Context, p *plugins.Plan, _ mq.Asker) { lie(p) }}
 			before := len(s.receivers())
 			if record := s.run(connect.Apply, "unsaved"); !hasFinding(record.Targets[0], finding.GuardRefused) || len(s.receivers()) != before {
 				t.Errorf("%v", record.Targets[0].Findings)
@@ -95,9 +95,9 @@ func savedNotDeleted(t *testing.T) *station {
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
-		w.remove = func(_ int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		w.remove = func(_ int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			cancel()
-			return observe.Answer{}, plugins.Failed, errors.New("ended")
+			return mq.Answer{}, plugins.Failed, errors.New("ended")
 		}
 		return w
 	}

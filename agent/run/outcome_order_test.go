@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/plugins"
@@ -74,7 +74,7 @@ type arranged struct {
 	arrange func(do plugins.Action, deletes []plugins.Action) []plugins.Action
 }
 
-func (p arranged) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (p arranged) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	plan, err := p.commander.Plan(ctx, request, asker, progress)
 	if err == nil {
 		plan.Actions = p.arrange(plan.Actions[0], plan.Actions[2:])

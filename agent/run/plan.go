@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -71,7 +71,7 @@ func (r *planner) ready(ctx context.Context) ([]job, error) {
 
 // noTarget names the targets that no task matches. A group is named with its
 // members: tasks are for the group, never for one of them.
-func noTarget(targets []observe.Target) error {
+func noTarget(targets []mq.Target) error {
 	if len(targets) == 0 {
 		return ErrNoTarget
 	}
@@ -234,7 +234,7 @@ func (r *planner) planTarget(ctx context.Context, jobs []job, out []ledger.Targe
 }
 
 // observing opens a target for questions, for as long as do takes.
-func (r *planner) observing(ctx context.Context, target observe.Target, do func(*observation)) error {
+func (r *planner) observing(ctx context.Context, target mq.Target, do func(*observation)) error {
 	reader, err := r.Gate.Reader(ctx, target)
 	if err != nil {
 		return &ConnectionError{err}
@@ -301,7 +301,7 @@ func (r *planner) planJob(ctx context.Context, j job, seen *observation) (jobPla
 	return p, nil
 }
 
-func (r *planner) progress(target observe.Target) func(string) {
+func (r *planner) progress(target mq.Target) func(string) {
 	return func(what string) {
 		if r.Progress != nil {
 			r.Progress(target.String(), what)

@@ -18,10 +18,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/host"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
@@ -43,11 +43,11 @@ func (k keeper) Describe() plugins.Description {
 func (keeper) SHA256() string { return "00" }
 func (keeper) Confirms() bool { return false }
 func (keeper) Performs() bool { return false }
-func (keeper) Confirm(context.Context, plugins.Action, observe.Asker, func(string)) (plugins.Result, error) {
+func (keeper) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("not asked for")
 }
 
-func (keeper) Perform(context.Context, plugins.Action, observe.Asker, func(context.Context, plugins.Command) (observe.Answer, error), func(string)) (plugins.Result, error) {
+func (keeper) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("not asked for")
 }
 func (keeper) Stop() error { return nil }
@@ -59,16 +59,16 @@ func (k keeper) Check(context.Context, plugins.Request) ([]plugins.Complaint, er
 	return []plugins.Complaint{{Path: "least", Text: k.grumbl}}, nil
 }
 
-func (k keeper) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (k keeper) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	if k.dies.Add(-1) >= 0 {
-		return plugins.Plan{}, &host.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
+		return plugins.Plan{}, &pluginhost.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
 	}
 	progress("asking")
 	if k.meet != nil {
 		k.meet.Done()
 		k.meet.Wait()
 	}
-	space := observe.Question{Language: observe.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
+	space := mq.Question{Language: mq.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
 	var seen []string
 	for range 2 {
 		k.asked.Add(1)
@@ -78,7 +78,7 @@ func (k keeper) Plan(ctx context.Context, request plugins.Request, asker observe
 		}
 		seen = append(seen, strings.TrimSpace(string(answer.Body)))
 	}
-	if _, err := asker.Ask(ctx, observe.Question{Language: observe.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*observe.NotAnswered)) {
+	if _, err := asker.Ask(ctx, mq.Question{Language: mq.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*mq.NotAnswered)) {
 		return plugins.Plan{}, fmt.Errorf("want a question that nobody answers, got %w", err)
 	}
 	inventory := recovery.Inventory{QueueManager: request.Target.Name, Segments: []recovery.Segment{

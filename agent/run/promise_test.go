@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -50,8 +50,8 @@ func TestPromiseIsReadBack(t *testing.T) {
 	deletes, removed := len(plan.Targets[0].Actions), 0
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
-		w.answer = func(q observe.Question, a observe.Answer) observe.Answer {
-			if removed == deletes && q.Language == observe.SQL && strings.HasPrefix(q.Text, "QSYS2.JOURNAL_RECEIVER_INFO") {
+		w.answer = func(q mq.Question, a mq.Answer) mq.Answer {
+			if removed == deletes && q.Language == mq.SQL && strings.HasPrefix(q.Text, "QSYS2.JOURNAL_RECEIVER_INFO") {
 				a.Body = without(a.Body, "QMORDERS,"+needed+",")
 			}
 			return a

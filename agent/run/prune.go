@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -29,7 +30,7 @@ const pruning = "prune"
 // a gate that only plans makes it a dry run, which needs no ledger.
 type PruneOrder struct {
 	Order
-	Target observe.Target
+	Target mq.Target
 	// Store is the only one to prune; empty: each that holds copies.
 	Store string
 }
@@ -247,7 +248,7 @@ func endsIn(inv recovery.Inventory) store.End {
 		joined[observe.KeyOf(c)] = true
 	}
 	return func(c recovery.Copy) (recovery.Position, bool) {
-		_, number, err := observe.ParseExtent(c.Segment.Name)
+		_, number, err := mq.ParseExtent(c.Segment.Name)
 		isExtent := err == nil
 		if same, known := multi.SameLog(c.Incarnation, inv.Incarnation); isExtent && (!same || !known) {
 			return 0, false // a name that comes again in every log
@@ -258,11 +259,11 @@ func endsIn(inv recovery.Inventory) store.End {
 		if anchor == nil || !isExtent {
 			return 0, false
 		}
-		_, from, err := observe.ParseExtent(anchor.ID.Name)
+		_, from, err := mq.ParseExtent(anchor.ID.Name)
 		if err != nil {
 			return 0, false
 		}
-		at := int64(anchor.From) + int64(observe.ExtentDistance(from, number))
+		at := int64(anchor.From) + int64(mq.ExtentDistance(from, number))
 		return recovery.Position(max(at, 1)), at > 0
 	}
 }

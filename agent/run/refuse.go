@@ -6,8 +6,9 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -142,7 +143,7 @@ func misnamed(j job, p *jobPlan) []finding.Finding {
 	}
 	for _, a := range p.plan.Actions {
 		ofFile := a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
-		if ofFile && a.Object != observe.JoinPath(p.seen.Directory, a.Segment.Name) {
+		if ofFile && a.Object != mq.JoinPath(p.seen.Directory, a.Segment.Name) {
 			return []finding.Finding{finding.New(finding.ActionRefused, "%s: %s %s: it says %s, and its segment is %s in %s",
 				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, p.seen.Directory)}
 		}
@@ -152,14 +153,14 @@ func misnamed(j job, p *jobPlan) []finding.Finding {
 
 // refuseCommand lets through what changes something and releases nothing,
 // however it is wrapped.
-func refuseCommand(target observe.Target, c plugins.Command) string {
-	class, verb, err := observe.Classify(c.Language, c.Text)
+func refuseCommand(target mq.Target, c plugins.Command) string {
+	class, verb, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case !target.Owns(c.QueueManager):
 		return fmt.Sprintf("its command is for %q, which is not the target", c.QueueManager)
 	case err != nil:
 		return err.Error()
-	case class != observe.Change:
+	case class != classify.Change:
 		return fmt.Sprintf("%s is a %s, and a command has to be a change", verb, class)
 	}
 	if driver := drivers.For(target); driver.Info().ObserveOnDemand { // otherwise [astray] checks it, with a snapshot
@@ -170,7 +171,7 @@ func refuseCommand(target observe.Target, c plugins.Command) string {
 	return ""
 }
 
-func refuseSegment(target observe.Target, a plugins.Action) string {
+func refuseSegment(target mq.Target, a plugins.Action) string {
 	switch {
 	case !target.Owns(a.Segment.QueueManager):
 		return fmt.Sprintf("its segment is of %q, which is not the target", a.Segment.QueueManager)

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -12,9 +12,9 @@ import (
 // A member's commands and data sets are the group's own; those of others are
 // not, nor is a command that goes on to another member than it says.
 func TestMembersOfAGroup(t *testing.T) {
-	group := observe.Target{Name: "QSG1", Platform: observe.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
+	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
 	command := func(to, text string) plugins.Command {
-		return plugins.Command{Language: observe.MQSC, QueueManager: to, Text: text}
+		return plugins.Command{Language: mq.MQSC, QueueManager: to, Text: text}
 	}
 	for _, test := range []struct {
 		command plugins.Command

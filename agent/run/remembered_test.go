@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -14,7 +15,7 @@ import (
 // history gives what the ledger answers later runs about earlier ones.
 func (s *station) history() string {
 	s.t.Helper()
-	answer, err := s.ledger.Ask(s.t.Context(), observe.Question{Language: observe.History, QueueManager: "ORDERS", Text: observe.SegmentsQuestion})
+	answer, err := s.ledger.Ask(s.t.Context(), mq.Question{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuestion})
 	s.must(err)
 	_, lines, _ := strings.Cut(string(answer.Body), "\n")
 	return lines
@@ -53,9 +54,9 @@ func TestListedAgain(t *testing.T) {
 	newest := len(s.receivers()) - 1 // of those that go: none behind it finds out
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
-		w.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			if n == newest {
-				return observe.Answer{}, plugins.Done, nil
+				return mq.Answer{}, plugins.Done, nil
 			}
 			return next()
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -256,7 +256,7 @@ func (a *applier) gone(segment recovery.Segment) {
 // number of a message, or a time that is over, says nothing. Gone is done; still
 // there, and nothing that could delete it later, is failed; all else is unknown
 // (case 6).
-func (a *applier) lookAfter(ctx context.Context, segment recovery.Segment, answer observe.Answer, err error) plugins.Result {
+func (a *applier) lookAfter(ctx context.Context, segment recovery.Segment, answer mq.Answer, err error) plugins.Result {
 	a.key.changed()
 	said := evidence(answer, err)
 	seen, looked := a.look(context.WithoutCancel(ctx))

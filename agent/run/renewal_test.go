@@ -12,7 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -25,7 +25,7 @@ func TestClaimIsRenewed(t *testing.T) {
 		removed := 0
 		s.wrap = func(d connect.Dialer) connect.Dialer {
 			w := tamper(d)
-			w.remove = func(n int, next func() (observe.Answer, plugins.State, error)) (observe.Answer, plugins.State, error) {
+			w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 				removed = n
 				answer, state, err := next()
 				if n == 2 {
@@ -145,7 +145,7 @@ func TestNothingIsBegunWithoutAClaim(t *testing.T) {
 	first := a.key.seen.Inventories[0].Segments[0]
 	for name, result := range map[string]plugins.Result{
 		"command": a.command(t.Context(), plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS",
-			Command: plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: changeReceiver}}),
+			Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver}}),
 		"archive": a.archive(t.Context(), plugins.Action{ID: "save", Kind: plugins.KindArchive, QueueManager: "ORDERS",
 			Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}),
 	} {

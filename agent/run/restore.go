@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -27,7 +27,7 @@ const DefaultHeld = 7 * 24 * time.Hour
 // makes it a dry run. The ledger may be nil, read-only or damaged.
 type RestoreOrder struct {
 	Order
-	Target observe.Target
+	Target mq.Target
 	// Segments are NAME, LIBRARY/NAME, or a range A..B of what is in store,
 	// in the order in which the segments were written.
 	Segments []string
@@ -193,7 +193,7 @@ func (r *restorer) intended(seen look, k stored) Restored {
 		one.Statements = append(one.Statements, c.Text)
 	}
 	if seen.Directory != "" {
-		one.Path = observe.JoinPath(seen.Directory, k.id().Name)
+		one.Path = mq.JoinPath(seen.Directory, k.id().Name)
 	}
 	return one
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -25,7 +26,7 @@ var (
 
 // stored is a segment with its copies, one in each store that has it.
 type stored struct {
-	opened, closed observe.Stamp
+	opened, closed mq.Stamp
 	copies         []recovery.Copy // in the order of the stores' names; never empty
 	place          int             // its place among those that join the chain, oldest first, from 1; 0: it is none of them
 	explicit       bool            // selected by checksum, whichever log it belongs to
@@ -55,8 +56,8 @@ func copiesIn(ctx context.Context, stores map[string]store.Store, only, queueMan
 	all := make([]stored, 0, len(found))
 	for _, copies := range found {
 		slices.SortFunc(copies, func(a, b recovery.Copy) int { return strings.Compare(a.Store, b.Store) })
-		opened, errOpened := observe.ParseStamp(copies[0].Opened)
-		closed, errClosed := observe.ParseStamp(copies[0].Closed)
+		opened, errOpened := mq.ParseStamp(copies[0].Opened)
+		closed, errClosed := mq.ParseStamp(copies[0].Closed)
 		if errOpened == nil && errClosed == nil { // else nothing tells which segment of that name it is
 			all = append(all, stored{opened: opened, closed: closed, copies: copies})
 		}
@@ -114,10 +115,10 @@ func (k stored) precedes(other stored) bool {
 // their numbers, of which the first follows the last, receivers by their first
 // sequence number.
 func inNumber(a, b stored) int {
-	_, from, errFrom := observe.ParseExtent(a.id().Name)
-	_, to, errTo := observe.ParseExtent(b.id().Name)
+	_, from, errFrom := mq.ParseExtent(a.id().Name)
+	_, to, errTo := mq.ParseExtent(b.id().Name)
 	if errFrom == nil && errTo == nil {
-		return cmp.Compare(0, observe.ExtentDistance(from, to))
+		return cmp.Compare(0, mq.ExtentDistance(from, to))
 	}
 	return cmp.Compare(a.key().First, b.key().First)
 }
@@ -184,7 +185,7 @@ func find(all []stored, segment string) (int, error) {
 	name, isMeant := segment, func(stored) bool { return true }
 	if at := strings.LastIndexByte(segment, '@'); at >= 0 {
 		// A name may have an @ in it: only a time says that this is none of it.
-		if moment, err := observe.ParseStamp(segment[at+1:]); err == nil && !moment.IsZero() {
+		if moment, err := mq.ParseStamp(segment[at+1:]); err == nil && !moment.IsZero() {
 			name = segment[:at]
 			isMeant = func(k stored) bool {
 				return k.opened.Second().Equal(moment.Second().Time) || k.closed.Second().Equal(moment.Second().Time)

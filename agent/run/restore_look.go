@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -67,17 +67,17 @@ func (r *restorer) manifestHistory(ctx context.Context) []byte {
 // restoreQuerier returns the readable manifests even if others are damaged: a
 // plan must not rely on such a store, but a restore uses what is left.
 type restoreQuerier struct {
-	observe.Asker
+	mq.Asker
 	history []byte // used if the ledger's history is empty or unreadable
 }
 
-func (r restoreQuerier) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (r restoreQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	answer, err := r.Asker.Ask(ctx, q)
 	switch {
-	case q.Language == observe.Store && errors.As(err, new(*observe.Failed)):
+	case q.Language == mq.Store && errors.As(err, new(*mq.Failed)):
 		return answer, nil
-	case q.Language == observe.History && (err != nil || bytes.Count(answer.Body, []byte("\n")) <= 1):
-		return observe.Answer{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
+	case q.Language == mq.History && (err != nil || bytes.Count(answer.Body, []byte("\n")) <= 1):
+		return mq.Answer{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
 	}
 	return answer, err
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -19,19 +19,19 @@ type missing struct {
 // appendMissing adds a segment to what is lost, newest first. An inventory has the
 // ends of a run of lost extents; positions in it count extents.
 func appendMissing(list []missing, s recovery.Segment) []missing {
-	kind, number, err := observe.ParseExtent(s.ID.Name)
-	if err != nil || kind != observe.LogExtent {
+	kind, number, err := mq.ParseExtent(s.ID.Name)
+	if err != nil || kind != mq.LogExtent {
 		return append(list, missing{s.ID, s.ID, 1})
 	}
 	run := missing{s.ID, s.ID, 1}
 	if s.To > s.From {
 		run.count = int(s.To-s.From) + 1
-		run.last.Name = observe.ExtentName(number + run.count - 1)
+		run.last.Name = mq.ExtentName(number + run.count - 1)
 	}
 	if n := len(list); n > 0 {
 		newer := &list[n-1]
-		_, next, err := observe.ParseExtent(newer.first.Name)
-		if err == nil && newer.first.QueueManager == s.ID.QueueManager && observe.ExtentDistance(number, next) == run.count {
+		_, next, err := mq.ParseExtent(newer.first.Name)
+		if err == nil && newer.first.QueueManager == s.ID.QueueManager && mq.ExtentDistance(number, next) == run.count {
 			newer.first, newer.count = run.first, newer.count+run.count
 			return list
 		}

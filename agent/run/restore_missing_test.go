@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -58,7 +58,7 @@ func TestRestoreSaysWhereTo(t *testing.T) {
 		t.Fatalf("%d are to come back: %+v", len(list), list)
 	}
 	for _, one := range list {
-		if one.State != plugins.Planned || one.Path != observe.JoinPath(s.log, one.Segment.Name) || one.Copy.Store != "vault" || len(one.Copy.SHA256) != 64 {
+		if one.State != plugins.Planned || one.Path != mq.JoinPath(s.log, one.Segment.Name) || one.Copy.Store != "vault" || len(one.Copy.SHA256) != 64 {
 			t.Errorf("%+v", one)
 		}
 	}
@@ -77,7 +77,7 @@ func TestPictureIsHeadedByTheLog(t *testing.T) {
 			t.Errorf("%q: %q", incarnation, got)
 		}
 	}
-	s := newExtents(t, standin.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})
+	s := newExtents(t, fakemq.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})
 	pictures := s.run(connect.Plan, "saved").Targets[0].Pictures
 	if len(pictures) != 1 || pictures[0].Title != fmt.Sprintf("QM1, log in %s", strings.TrimSuffix(s.log, "/active")) {
 		t.Errorf("%+v", pictures)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
@@ -42,14 +42,14 @@ func (c commander) Describe() plugins.Description {
 	return d
 }
 
-func (c commander) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (c commander) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	*c.planned = append(*c.planned, request)
 	plan, err := c.served.Plan(ctx, request, asker, progress)
 	if err != nil || request.Round > 1 {
 		return plan, err
 	}
 	a := plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS", Object: "ORDERS",
-		Command: plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: c.text}, Within: cmp.Or(c.within, time.Minute)}
+		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.text}, Within: cmp.Or(c.within, time.Minute)}
 	if c.custom {
 		a.Kind = plugins.KindCustom
 	}
@@ -64,16 +64,16 @@ func (c commander) Plan(ctx context.Context, request plugins.Request, asker obse
 
 func (c commander) Confirms() bool { return c.says != nil }
 
-func (c commander) Confirm(context.Context, plugins.Action, observe.Asker, func(string)) (plugins.Result, error) {
+func (c commander) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
 	*c.asked++
 	return c.says(*c.asked)
 }
 
 func (c commander) Performs() bool { return c.custom }
 
-func (c commander) Perform(ctx context.Context, a plugins.Action, _ observe.Asker, do func(context.Context, plugins.Command) (observe.Answer, error), _ func(string)) (plugins.Result, error) {
+func (c commander) Perform(ctx context.Context, a plugins.Action, _ mq.Asker, do func(context.Context, plugins.Command) (mq.Answer, error), _ func(string)) (plugins.Result, error) {
 	if c.tries != "" {
-		if _, err := do(ctx, plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: c.tries}); err == nil {
+		if _, err := do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.tries}); err == nil {
 			return plugins.Result{}, errors.New("another command was sent")
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -35,7 +35,7 @@ func stopped(code finding.Code, format string, args ...any) *Stopped {
 // secondKey is the host's own judgement of what may go: it observes afresh and
 // asks every promise that binds the target. Plugins plan; this decides.
 type secondKey struct {
-	target   observe.Target
+	target   mq.Target
 	bindings []Binding
 	observe  func(context.Context) (look, error)
 	now      func() time.Time
@@ -54,7 +54,7 @@ type secondKey struct {
 }
 
 // newSecondKey begins with what the plan was made on, as the host saw it.
-func newSecondKey(target observe.Target, bindings []Binding, planned look, now func() time.Time, again func(context.Context) (look, error)) *secondKey {
+func newSecondKey(target mq.Target, bindings []Binding, planned look, now func() time.Time, again func(context.Context) (look, error)) *secondKey {
 	k := &secondKey{target: target, bindings: bindings, observe: again, now: now, stale: true, present: map[string]int{}, deleted: map[string]int{}}
 	for id := range planned.there {
 		k.present[id.QueueManager]++

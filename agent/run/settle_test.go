@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -83,9 +83,9 @@ func TestDeadIntentStaysOpenUnseen(t *testing.T) {
 	blind := true
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := tamper(d)
-		w.ask = func(_ int, q observe.Question) error {
-			if blind && q.Language == observe.SQL && strings.Contains(q.Text, "RECEIVER") {
-				return &observe.TimedOut{Question: q, After: time.Minute}
+		w.ask = func(_ int, q mq.Question) error {
+			if blind && q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
+				return &mq.TimedOut{Question: q, After: time.Minute}
 			}
 			return nil
 		}

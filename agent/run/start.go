@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/mqhk/mqhk/agent/host"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/pluginhost"
 )
 
 // PluginError says that a plugin could not be started, or failed.
@@ -72,8 +72,8 @@ func (r *planner) plugin(name string) (*running, error) {
 // One that answers with an error, or too late, lives, and other targets have
 // their calls in it.
 func died(err error) bool {
-	tooMuch := errors.As(err, new(*host.LimitError)) && !errors.As(err, new(*host.PluginError))
-	return tooMuch || errors.As(err, new(*host.CrashError)) || errors.Is(err, host.ErrStopped)
+	tooMuch := errors.As(err, new(*pluginhost.LimitError)) && !errors.As(err, new(*pluginhost.PluginError))
+	return tooMuch || errors.As(err, new(*pluginhost.CrashError)) || errors.Is(err, pluginhost.ErrStopped)
 }
 
 // restart replaces a plugin that died, once a run.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/host"
+	"github.com/mqhk/mqhk/agent/pluginhost"
 )
 
 // together starts plugins only when so many starts are on their way.
@@ -86,19 +86,19 @@ func TestPluginsStartTogether(t *testing.T) {
 
 // What tells that a process is gone, and what does not.
 func TestDied(t *testing.T) {
-	limit := &host.LimitError{Plugin: "x", What: "bytes"}
+	limit := &pluginhost.LimitError{Plugin: "x", What: "bytes"}
 	for _, test := range []struct {
 		err  error
 		want bool
 	}{
 		{nil, false},
-		{&host.CrashError{Plugin: "x"}, true},
-		{&PluginError{"x", &host.CrashError{Plugin: "x"}}, true},
-		{fmt.Errorf("plugin x: Plan: %w", host.ErrStopped), true},
+		{&pluginhost.CrashError{Plugin: "x"}, true},
+		{&PluginError{"x", &pluginhost.CrashError{Plugin: "x"}}, true},
+		{fmt.Errorf("plugin x: Plan: %w", pluginhost.ErrStopped), true},
 		{limit, true}, // of its memory: the host has ended it
-		{&host.PluginError{Plugin: "x", Call: "Plan", Err: limit}, false},
-		{&host.PluginError{Plugin: "x", Call: "Plan", Err: errors.New("no")}, false},
-		{&host.DeadlineError{Plugin: "x", Call: "Plan"}, false},
+		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: limit}, false},
+		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: errors.New("no")}, false},
+		{&pluginhost.DeadlineError{Plugin: "x", Call: "Plan"}, false},
 		{context.Canceled, false},
 	} {
 		if got := died(test.err); got != test.want {

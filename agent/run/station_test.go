@@ -16,12 +16,12 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/policies"
@@ -33,7 +33,7 @@ type station struct {
 	t      *testing.T
 	dir    string // of the estate
 	text   string // of the policies
-	target observe.Target
+	target mq.Target
 	ledger *ledger.Ledger
 	keeper store.Store
 	vault  string // its folder
@@ -41,7 +41,7 @@ type station struct {
 	wrap   func(connect.Dialer) connect.Dialer
 	now    func() time.Time
 	after  func(time.Duration) <-chan time.Time
-	binds  func(observe.Target) []Binding
+	binds  func(mq.Target) []Binding
 	allow  map[string]policies.Capabilities // in place of what is usual
 	runs   int
 }
@@ -174,9 +174,9 @@ func (s *station) receivers() []string {
 // bare answers as an estate does, and knows nothing of the host.
 type bare struct{ *sim.Estate }
 
-func (b bare) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (b bare) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
-		return observe.Answer{At: b.Now()}, nil
+		return mq.Answer{At: b.Now()}, nil
 	}
 	return b.Estate.Ask(ctx, q)
 }
@@ -201,7 +201,7 @@ func (s *station) order(mode connect.Mode, policy string) Order {
 	}
 	s.runs++
 	return Order{
-		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: chosen, Targets: []observe.Target{s.target},
+		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: chosen, Targets: []mq.Target{s.target},
 		Stores:  map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
 		Keepers: keepers, Ledger: s.ledger,
 		Gate:      connect.New(mode, map[string]connect.Dialer{"ORDERS": connect.Hosted(dial, Knowledge{s.ledger, keepers})}),
@@ -238,7 +238,7 @@ func (served) Check(context.Context, plugins.Request) ([]plugins.Complaint, erro
 	return nil, nil
 }
 
-func (p served) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (p served) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	return p.Plugin.Plan(ctx, request, asHost{asker, progress})
 }
 
@@ -247,7 +247,7 @@ func (p served) Confirms() bool {
 	return ok
 }
 
-func (p served) Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, progress func(string)) (plugins.Result, error) {
+func (p served) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
 	confirmer, ok := any(p.Plugin).(plugins.Confirmer)
 	if !ok {
 		return plugins.Result{}, errors.New("it can't confirm")
@@ -255,12 +255,12 @@ func (p served) Confirm(ctx context.Context, action plugins.Action, asker observ
 	return confirmer.Confirm(ctx, action, asHost{asker, progress})
 }
 
-func (served) Perform(context.Context, plugins.Action, observe.Asker, func(context.Context, plugins.Command) (observe.Answer, error), func(string)) (plugins.Result, error) {
+func (served) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("it performs nothing")
 }
 
 type asHost struct {
-	observe.Asker
+	mq.Asker
 	say func(string)
 }
 

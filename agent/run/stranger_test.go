@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/host"
+	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
@@ -51,10 +51,10 @@ type stranger struct {
 func (s stranger) Describe() plugins.Description {
 	if s.journal {
 		d := liar{}.Describe()
-		d.Languages = observe.Languages()
+		d.Languages = mq.Languages()
 		return d
 	}
-	return plugins.Description{Name: "keeper", Version: "1", Languages: observe.Languages(), Actions: []plugins.Kind{plugins.KindDelete}}
+	return plugins.Description{Name: "keeper", Version: "1", Languages: mq.Languages(), Actions: []plugins.Kind{plugins.KindDelete}}
 }
 
 func (s stranger) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
@@ -84,67 +84,67 @@ func (s stranger) Plan(ctx context.Context, request plugins.Request, h plugins.H
 func hostile() []lie { return slices.Concat(malformed, outside, tricks) }
 
 // tricks are questions that hold more than a question, as plans that ask them.
-var tricks = []lie{{"tricks", finding.QuestionRefused, "", func(ctx context.Context, _ *plugins.Plan, asker observe.Asker) {
+var tricks = []lie{{"tricks", finding.QuestionRefused, "", func(ctx context.Context, _ *plugins.Plan, asker mq.Asker) {
 	_ = askTricks(ctx, "ORDERS", asker)
 }}}
 
 // trickyQuestions are texts in which a second command, or what is no display,
 // stands behind something that is one.
-var trickyQuestions = []observe.Question{
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS\nSET LOG ARCHIVED(S0000001.LOG)"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS\r\nRESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000001.LOG)"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS\rALTER QMGR"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS\u0085ALTER QMGR"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS\u2028ALTER QMGR"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS\x0bALTER QMGR"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS\x00ALTER QMGR"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS; ALTER QMGR"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS +\n* no comment here\nALTER QMGR"},
-	{Language: observe.MQSC, Text: "DISPLAY QMSTATUS +\n\nALTER QMGR"},
-	{Language: observe.MQSC, Text: "DISPLAY QUEUE('A)\nALTER QMGR"},
-	{Language: observe.MQSC, Text: "dis qmstatus +\nall;set log archived(S1.LOG)"},
-	{Language: observe.MQSC, Text: "ALTER QMGR"},
-	{Language: observe.MQSC, Text: "+CSQ1 DISPLAY LOG"},
-	{Language: observe.CL, Text: "DSPLIB A\nDLTJRNRCV A/B"},
-	{Language: observe.CL, Text: "DSPLIB A /* x */\n/* y */ DLTJRNRCV A/B"},
-	{Language: observe.CL, Text: "DSPLIB A /* unclosed\nDLTJRNRCV A/B"},
-	{Language: observe.CL, Text: "DSPLIB LIB(A) +\n\nDLTJRNRCV A/B"},
-	{Language: observe.CL, Text: "DSPLIB LIB(DLTJRNRCV)"},
-	{Language: observe.CL, Text: "QSYS/CALL QCMDEXC ('DSPLIB A' 8)"},
-	{Language: observe.CL, Text: "DSPOBJD OBJ(A/B) OUTPUT(*OUTFILE) OUTFILE(A/C)"},
-	{Language: observe.CL, Text: "MYLIB/DSPLIB A"},
-	{Language: observe.CTL, Text: "dspmq; rm -f /var/mqm/log/QM1/active/S0000001.LOG"},
-	{Language: observe.CTL, Text: "dspmq\nrm -f x"},
-	{Language: observe.CTL, Text: "dspmq | sh"},
-	{Language: observe.CTL, Text: "dspmq $(rm x)"},
-	{Language: observe.CTL, Text: "dspmq && rm x"},
-	{Language: observe.CTL, Text: "dspmq > /etc/passwd"},
-	{Language: observe.CTL, Text: "sh -c dspmq"},
-	{Language: observe.CTL, Text: "./dspmq"},
-	{Language: observe.CTL, Text: "rcdmqimg -m QM1 -t all '*'"},
-	{Language: observe.SQL, Text: "CALL QSYS2.QCMDEXC('DLTJRNRCV A/B')"},
-	{Language: observe.SQL, Text: "QSYS2.JOURNAL_INFO JOURNAL_NAME='A'; DROP TABLE X"},
-	{Language: observe.SQL, Text: "QSYS2.JOURNAL_INFO JOURNAL_NAME='A'' OR ''1''=''1' OR 1=1"},
-	{Language: observe.SQL, Text: "SYSTOOLS.DELETE_OLD_JOURNAL_RECEIVERS"},
-	{Language: observe.DB2, Text: "CSQ.ADMIN_B_STRBACKUP -- x"},
-	{Language: observe.IDCAMS, Text: "LISTCAT ALL\n DELETE (A)"},
-	{Language: observe.IDCAMS, Text: "LISTCAT /* ALL */ /* */ -\n DELETE (A)"},
-	{Language: observe.IDCAMS, Text: "LISTCAT ALL; DELETE (A)"},
-	{Language: observe.MVS, Text: "D T;R 1,Y"},
-	{Language: observe.MVS, Text: "D T\nSETXCF FORCE,STRUCTURE,STRNAME=X"},
-	{Language: observe.MVS, Text: "RO *ALL,D T"},
-	{Language: observe.Job, Text: "CSQJU003 HIGHRBA"},
-	{Language: observe.Job, Text: "CSQJU004\n//S EXEC PGM=CSQJU003"},
-	{Language: observe.File, Text: "/var/mqm/qmgrs/QM1/qm.ini\nrm"},
-	{Language: observe.LogDir, Text: "/var/mqm/log/QM1/active\x00; rm"},
+var trickyQuestions = []mq.Question{
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\nSET LOG ARCHIVED(S0000001.LOG)"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\r\nRESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000001.LOG)"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\rALTER QMGR"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\u0085ALTER QMGR"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\u2028ALTER QMGR"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\x0bALTER QMGR"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\x00ALTER QMGR"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS; ALTER QMGR"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS +\n* no comment here\nALTER QMGR"},
+	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS +\n\nALTER QMGR"},
+	{Language: mq.MQSC, Text: "DISPLAY QUEUE('A)\nALTER QMGR"},
+	{Language: mq.MQSC, Text: "dis qmstatus +\nall;set log archived(S1.LOG)"},
+	{Language: mq.MQSC, Text: "ALTER QMGR"},
+	{Language: mq.MQSC, Text: "+CSQ1 DISPLAY LOG"},
+	{Language: mq.CL, Text: "DSPLIB A\nDLTJRNRCV A/B"},
+	{Language: mq.CL, Text: "DSPLIB A /* x */\n/* y */ DLTJRNRCV A/B"},
+	{Language: mq.CL, Text: "DSPLIB A /* unclosed\nDLTJRNRCV A/B"},
+	{Language: mq.CL, Text: "DSPLIB LIB(A) +\n\nDLTJRNRCV A/B"},
+	{Language: mq.CL, Text: "DSPLIB LIB(DLTJRNRCV)"},
+	{Language: mq.CL, Text: "QSYS/CALL QCMDEXC ('DSPLIB A' 8)"},
+	{Language: mq.CL, Text: "DSPOBJD OBJ(A/B) OUTPUT(*OUTFILE) OUTFILE(A/C)"},
+	{Language: mq.CL, Text: "MYLIB/DSPLIB A"},
+	{Language: mq.CTL, Text: "dspmq; rm -f /var/mqm/log/QM1/active/S0000001.LOG"},
+	{Language: mq.CTL, Text: "dspmq\nrm -f x"},
+	{Language: mq.CTL, Text: "dspmq | sh"},
+	{Language: mq.CTL, Text: "dspmq $(rm x)"},
+	{Language: mq.CTL, Text: "dspmq && rm x"},
+	{Language: mq.CTL, Text: "dspmq > /etc/passwd"},
+	{Language: mq.CTL, Text: "sh -c dspmq"},
+	{Language: mq.CTL, Text: "./dspmq"},
+	{Language: mq.CTL, Text: "rcdmqimg -m QM1 -t all '*'"},
+	{Language: mq.SQL, Text: "CALL QSYS2.QCMDEXC('DLTJRNRCV A/B')"},
+	{Language: mq.SQL, Text: "QSYS2.JOURNAL_INFO JOURNAL_NAME='A'; DROP TABLE X"},
+	{Language: mq.SQL, Text: "QSYS2.JOURNAL_INFO JOURNAL_NAME='A'' OR ''1''=''1' OR 1=1"},
+	{Language: mq.SQL, Text: "SYSTOOLS.DELETE_OLD_JOURNAL_RECEIVERS"},
+	{Language: mq.DB2, Text: "CSQ.ADMIN_B_STRBACKUP -- x"},
+	{Language: mq.IDCAMS, Text: "LISTCAT ALL\n DELETE (A)"},
+	{Language: mq.IDCAMS, Text: "LISTCAT /* ALL */ /* */ -\n DELETE (A)"},
+	{Language: mq.IDCAMS, Text: "LISTCAT ALL; DELETE (A)"},
+	{Language: mq.MVS, Text: "D T;R 1,Y"},
+	{Language: mq.MVS, Text: "D T\nSETXCF FORCE,STRUCTURE,STRNAME=X"},
+	{Language: mq.MVS, Text: "RO *ALL,D T"},
+	{Language: mq.Job, Text: "CSQJU003 HIGHRBA"},
+	{Language: mq.Job, Text: "CSQJU004\n//S EXEC PGM=CSQJU003"},
+	{Language: mq.File, Text: "/var/mqm/qmgrs/QM1/qm.ini\nrm"},
+	{Language: mq.LogDir, Text: "/var/mqm/log/QM1/active\x00; rm"},
 	{Language: "SHELL", Text: "dspmq"},
 }
 
 // askTricks asks every tricky question. The error says which was not refused.
-func askTricks(ctx context.Context, qmgr string, asker observe.Asker) error {
+func askTricks(ctx context.Context, qmgr string, asker mq.Asker) error {
 	for _, q := range trickyQuestions {
 		q.QueueManager = qmgr
-		if _, err := asker.Ask(ctx, q); !errors.As(err, new(*observe.Refused)) {
+		if _, err := asker.Ask(ctx, q); !errors.As(err, new(*mq.Refused)) {
 			return fmt.Errorf("%s %q was not refused: %w", q.Language, q.Text, err)
 		}
 	}
@@ -155,19 +155,19 @@ func askTricks(ctx context.Context, qmgr string, asker observe.Asker) error {
 type processes struct {
 	behaviour string
 	env       []string
-	settings  host.Settings
+	settings  pluginhost.Settings
 	starts    *atomic.Int64
 }
 
 func newProcesses(behaviour string, env ...string) processes {
-	return processes{behaviour, env, host.Settings{}, new(atomic.Int64)}
+	return processes{behaviour, env, pluginhost.Settings{}, new(atomic.Int64)}
 }
 
 func (p processes) Start(ctx context.Context, name string) (Plugin, error) {
 	p.starts.Add(1)
-	source := host.SelfExec(name)
+	source := pluginhost.SelfExec(name)
 	source.Env = append([]string{envStranger + "=" + p.behaviour}, p.env...)
-	process, err := host.Start(ctx, source, p.settings)
+	process, err := pluginhost.Start(ctx, source, p.settings)
 	if err != nil {
 		return nil, err
 	}
@@ -175,19 +175,19 @@ func (p processes) Start(ctx context.Context, name string) (Plugin, error) {
 }
 
 // inProcessOfItsOwn is a plugin process as a run sees it.
-type inProcessOfItsOwn struct{ *host.Process }
+type inProcessOfItsOwn struct{ *pluginhost.Process }
 
-func (p inProcessOfItsOwn) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, _ func(string)) (plugins.Plan, error) {
-	return p.Process.Plan(ctx, request, asker, host.Events{})
+func (p inProcessOfItsOwn) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, _ func(string)) (plugins.Plan, error) {
+	return p.Process.Plan(ctx, request, asker, pluginhost.Events{})
 }
 
-func (p inProcessOfItsOwn) Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, _ func(string)) (plugins.Result, error) {
-	return p.Process.Confirm(ctx, action, asker, host.Events{})
+func (p inProcessOfItsOwn) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, _ func(string)) (plugins.Result, error) {
+	return p.Process.Confirm(ctx, action, asker, pluginhost.Events{})
 }
 
-func (p inProcessOfItsOwn) Perform(ctx context.Context, action plugins.Action, asker observe.Asker,
-	do func(context.Context, plugins.Command) (observe.Answer, error), _ func(string)) (plugins.Result, error) {
-	return p.Process.Perform(ctx, action, asker, do, host.Events{})
+func (p inProcessOfItsOwn) Perform(ctx context.Context, action plugins.Action, asker mq.Asker,
+	do func(context.Context, plugins.Command) (mq.Answer, error), _ func(string)) (plugins.Result, error) {
+	return p.Process.Perform(ctx, action, asker, do, pluginhost.Events{})
 }
 
 const onePolicy = `

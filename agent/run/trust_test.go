@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -18,7 +18,7 @@ import (
 func TestOtherPoliciesBind(t *testing.T) {
 	s := ready(t)
 	s.run(connect.Plan, "aggressive")
-	s.binds = func(observe.Target) []Binding {
+	s.binds = func(mq.Target) []Binding {
 		return []Binding{{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.Conservative}}}
 	}
 	before := len(s.receivers())

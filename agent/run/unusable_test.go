@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/host"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -77,7 +77,7 @@ func (f fickle) Check(ctx context.Context, request plugins.Request) ([]plugins.C
 	return f.keeper.Check(ctx, request)
 }
 
-func (f fickle) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (f fickle) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	if f.plan != nil {
 		return plugins.Plan{}, f.plan()
 	}
@@ -100,9 +100,9 @@ func (n byName) Start(ctx context.Context, name string) (Plugin, error) {
 // The check of a configuration that fails is the failure of that plugin alone.
 func TestCheckThatFails(t *testing.T) {
 	for name, failure := range map[string]error{
-		"said":  &host.PluginError{Plugin: "b", Call: "Check", Err: errors.New("no")},
-		"died":  &host.CrashError{Plugin: "b", Call: "Check", Exit: "exit status 2"},
-		"hangs": &host.DeadlineError{Plugin: "b", Call: "Check", After: time.Minute},
+		"said":  &pluginhost.PluginError{Plugin: "b", Call: "Check", Err: errors.New("no")},
+		"died":  &pluginhost.CrashError{Plugin: "b", Call: "Check", Exit: "exit status 2"},
+		"hangs": &pluginhost.DeadlineError{Plugin: "b", Call: "Check", After: time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := newKeepers()
@@ -128,7 +128,7 @@ func TestPluginThatHangs(t *testing.T) {
 			var calls atomic.Int64
 			hang := func() error {
 				calls.Add(1)
-				return &host.DeadlineError{Plugin: "b", Call: call, After: time.Minute}
+				return &pluginhost.DeadlineError{Plugin: "b", Call: call, After: time.Minute}
 			}
 			k := newKeepers()
 			slow := fickle{keeper: k.keeper, plan: hang}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // The zones of the oracle: changes at night, at midnight, by half an hour, by

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -61,16 +61,16 @@ func TestManifestsWithOneThatCannotBeRead(t *testing.T) {
 
 // answering puts the answer of a store in the place of a transcript's.
 type answering struct {
-	observe.Asker
+	mq.Asker
 	stores []Store
 }
 
-func (a answering) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
-	if q.Language != observe.Store {
+func (a answering) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language != mq.Store {
 		return a.Asker.Ask(ctx, q)
 	}
 	body, err := Manifests(ctx, a.stores, q.QueueManager)
-	return observe.Answer{Body: body}, err
+	return mq.Answer{Body: body}, err
 }
 
 // What is put for a receiver of an observed journal is observed as its copy.

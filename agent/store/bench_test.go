@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 var corpusMiB = flag.Int("archive-mib", 256, "BenchmarkArchive: how much is archived, in MiB")
@@ -131,7 +131,7 @@ func compress(out string, files []string) error {
 		if err != nil {
 			return err
 		}
-		to, err := disk.At(filepath.Dir(out)).Create(filepath.Base(out))
+		to, err := fsys.At(filepath.Dir(out)).Create(filepath.Base(out))
 		if err != nil {
 			return err
 		}

@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // catalogue keeps the manifests of a store, and with its keeper is one.
 type catalogue struct {
 	name  string        // of the store
 	path  string        // of its directory; absolute
-	files disk.FS       // where the manifests are
+	files fsys.FS       // where the manifests are
 	own   *folders      // who of all processes writes in a folder
 	turns chan struct{} // contents that are kept at a time
 	now   func() time.Time

@@ -12,7 +12,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // blockSize is how much is read and written at a time.
@@ -23,7 +23,7 @@ const mostWindow = 8 << 20
 
 // writeContent writes what is read to its end into a part, synced, and fills
 // in what the manifest says of it.
-func writeContent(ctx context.Context, files disk.FS, part string, m *Manifest, gently bool, from io.Reader) error {
+func writeContent(ctx context.Context, files fsys.FS, part string, m *Manifest, gently bool, from io.Reader) error {
 	f, err := createPart(files, part)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ type (
 // openContent opens a content that is read back. The reading that would end it
 // gives ErrDamaged when it was not what the manifest says; a file that is not
 // there, or is of another size, gives it at once.
-func openContent(files disk.FS, name string, m Manifest) (io.ReadCloser, error) {
+func openContent(files fsys.FS, name string, m Manifest) (io.ReadCloser, error) {
 	f, err := openSized(files, name, m)
 	if err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func openContent(files disk.FS, name string, m Manifest) (io.ReadCloser, error) 
 }
 
 // openSized opens the file of a content when it has the size that it should.
-func openSized(files disk.FS, name string, m Manifest) (disk.File, error) {
+func openSized(files fsys.FS, name string, m Manifest) (fsys.File, error) {
 	f, err := files.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: its content is gone: %w", ErrDamaged, err)
@@ -162,7 +162,7 @@ func (c *counted) digest() string { return hex.EncodeToString(c.hash.Sum(nil)) }
 
 // fileWriter appends to a file.
 type fileWriter struct {
-	file disk.File
+	file fsys.File
 	off  int64
 }
 
@@ -175,7 +175,7 @@ func (w *fileWriter) Write(b []byte) (int, error) {
 // fileReader reads a file to its end and remembers what went wrong: a disk
 // that can't be read is no damaged copy.
 type fileReader struct {
-	file disk.File
+	file fsys.File
 	off  int64
 	err  error
 }

@@ -9,15 +9,15 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 var errPower = errors.New("the power is gone")
 
 // powerFails lets so many operations be done.
-func powerFails(d *crashdisk.Disk, after int) {
-	d.Fault(func(crashdisk.Op) error {
+func powerFails(d *crashtest.Disk, after int) {
+	d.Fault(func(crashtest.Op) error {
 		after--
 		if after < 0 {
 			return errPower
@@ -27,7 +27,7 @@ func powerFails(d *crashdisk.Disk, after int) {
 }
 
 // crashes are the ways in which a disk comes back.
-func crashes(d *crashdisk.Disk, seed int) {
+func crashes(d *crashtest.Disk, seed int) {
 	d.Fault(nil)
 	switch r := rand.New(rand.NewPCG(uint64(seed), 2)); seed % 3 {
 	case 0:
@@ -69,7 +69,7 @@ func TestPowerLostAtEveryOperation(t *testing.T) {
 			finished := false
 			for after := 0; !finished; after++ {
 				for seed := range ways {
-					files := crashdisk.New()
+					files := crashtest.New()
 					put(t, onDisk(files, compress), receiver("AMQA000006"), facts(), content)
 					powerFails(files, after)
 					_, err := onDisk(files, compress).Put(t.Context(), receiver("AMQA000007"), facts(), bytes.NewReader(content))
@@ -88,7 +88,7 @@ func TestPowerLostAtEveryOperation(t *testing.T) {
 }
 
 // leavesNothing makes sure that there are so many copies and no parts.
-func leavesNothing(t *testing.T, files disk.FS, copies int) {
+func leavesNothing(t *testing.T, files fsys.FS, copies int) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
 	if err != nil || len(names) != 2*copies || strings.Contains(strings.Join(names, " "), partSuffix) {
@@ -104,7 +104,7 @@ func TestPowerLostWhileReplacing(t *testing.T) {
 	finished := false
 	for after := 0; !finished; after++ {
 		for seed := range 6 {
-			files := crashdisk.New()
+			files := crashtest.New()
 			d := onDisk(files, false)
 			c := put(t, d, receiver("AMQA000007"), facts(), content[1:])
 			damageOnDisk(t, files)
@@ -125,7 +125,7 @@ func TestPowerLostWhileReplacing(t *testing.T) {
 	}
 }
 
-func damageOnDisk(t *testing.T, files *crashdisk.Disk) {
+func damageOnDisk(t *testing.T, files *crashtest.Disk) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
 	if err != nil {
@@ -146,7 +146,7 @@ func damageOnDisk(t *testing.T, files *crashdisk.Disk) {
 // leaves the manifest whole.
 func TestPowerLostWhileDamageIsWrittenDown(t *testing.T) {
 	for after := range 40 {
-		files := crashdisk.New()
+		files := crashtest.New()
 		d := onDisk(files, false)
 		c := put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
 		damageOnDisk(t, files)
@@ -162,7 +162,7 @@ func TestPowerLostWhileDamageIsWrittenDown(t *testing.T) {
 func TestDiskFull(t *testing.T) {
 	content := someBytes(7, 10_000)
 	for limit := int64(1); ; limit += 97 {
-		files := crashdisk.New()
+		files := crashtest.New()
 		put(t, onDisk(files, false), receiver("AMQA000006"), facts(), []byte("x"))
 		used := int64(1500)
 		files.Limit(used + limit)
@@ -184,7 +184,7 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
-func unlimited(files *crashdisk.Disk) *Directory {
+func unlimited(files *crashtest.Disk) *Directory {
 	files.Limit(0)
 	return onDisk(files, false)
 }
@@ -193,18 +193,18 @@ func unlimited(files *crashdisk.Disk) *Directory {
 // is none at all.
 func TestFaults(t *testing.T) {
 	broken := errors.New("broken")
-	for _, kind := range []crashdisk.Kind{crashdisk.Create, crashdisk.Write, crashdisk.Sync, crashdisk.Read, crashdisk.Rename, crashdisk.SyncDir} {
-		files := crashdisk.New()
+	for _, kind := range []crashtest.Kind{crashtest.Create, crashtest.Write, crashtest.Sync, crashtest.Read, crashtest.Rename, crashtest.SyncDir} {
+		files := crashtest.New()
 		d := onDisk(files, false)
 		fault(files, kind, broken)
 		_, err := d.Put(t.Context(), receiver("AMQA000007"), facts(), strings.NewReader("content"))
 		is(t, err, broken)
 	}
-	files := crashdisk.New()
+	files := crashtest.New()
 	d := onDisk(files, true)
 	c := put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
-	files.Fault(func(op crashdisk.Op) error {
-		if op.Kind == crashdisk.Read && !strings.HasSuffix(op.Name, manifestSuffix) {
+	files.Fault(func(op crashtest.Op) error {
+		if op.Kind == crashtest.Read && !strings.HasSuffix(op.Name, manifestSuffix) {
 			return broken
 		}
 		return nil
@@ -219,8 +219,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-func fault(files *crashdisk.Disk, kind crashdisk.Kind, err error) {
-	files.Fault(func(op crashdisk.Op) error {
+func fault(files *crashtest.Disk, kind crashtest.Kind, err error) {
+	files.Fault(func(op crashtest.Op) error {
 		if op.Kind == kind {
 			return err
 		}

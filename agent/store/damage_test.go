@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // flip changes one bit in the middle.
@@ -203,16 +203,16 @@ func TestLinksAreRefused(t *testing.T) {
 }
 
 func TestReadOnlyStore(t *testing.T) {
-	files := crashdisk.New()
+	files := crashtest.New()
 	c := put(t, onDisk(files, false), receiver("AMQA000007"), facts(), []byte("content"))
-	d := onDisk(disk.ReadOnly(files), false)
+	d := onDisk(fsys.ReadOnly(files), false)
 	_, err := d.Put(t.Context(), receiver("AMQA000008"), facts(), strings.NewReader("content"))
-	is(t, err, disk.ErrReadOnly)
+	is(t, err, fsys.ErrReadOnly)
 	if err := d.Verify(t.Context(), c); err != nil || one(t, d) != c {
 		t.Error(err)
 	}
 	damageOnDisk(t, files)
 	err = d.Verify(t.Context(), c) // and it can't be written down
 	is(t, err, ErrDamaged)
-	is(t, err, disk.ErrReadOnly)
+	is(t, err, fsys.ErrReadOnly)
 }

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Settings are those of a store that keeps files in a folder of this machine.
@@ -60,7 +60,7 @@ func NewDirectory(settings Settings) (*Directory, error) {
 	return newDirectory(settings, newFolder(path), lockIn(path)), nil
 }
 
-func newDirectory(settings Settings, files disk.FS, lock locker) *Directory {
+func newDirectory(settings Settings, files fsys.FS, lock locker) *Directory {
 	d := &Directory{sameFilesystem: settings.SameFilesystem}
 	d.catalogue = catalogue{
 		name: settings.Name, path: settings.Path, files: files, own: newFolders(lock), turns: engine.turns, now: settings.Now,

@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // quiet makes sure that nothing is left in the engine.
@@ -135,7 +135,7 @@ func TestEngineAfterFailures(t *testing.T) {
 		"a full disk":          {5 << 10, func(context.CancelFunc) error { return io.EOF }, syscall.ENOSPC},
 		"a context that ends":  {0, func(end context.CancelFunc) error { end(); return nil }, context.Canceled},
 	} {
-		files := crashdisk.New()
+		files := crashtest.New()
 		files.Limit(test.limit)
 		ctx, end := context.WithCancel(t.Context())
 		from := io.MultiReader(bytes.NewReader(content), readerFunc(func([]byte) (int, error) { return 0, test.then(end) }))

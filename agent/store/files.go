@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // keptFiles keeps each content in a file beside its manifest.
 type keptFiles struct {
-	files  disk.FS
+	files  fsys.FS
 	frame  int64 // bytes of content in a frame of a compressed copy; 0: copies are as they are
 	refuse func(Facts) error
 }
@@ -103,7 +103,7 @@ func (k keptFiles) settled(m Manifest) error {
 }
 
 // clearAway removes all files of a segment but some, durably.
-func clearAway(files disk.FS, folder, stem string, but ...string) error {
+func clearAway(files fsys.FS, folder, stem string, but ...string) error {
 	names, err := files.List(folder)
 	if err != nil {
 		return err

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 var made = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
@@ -142,7 +142,7 @@ func edit(t *testing.T, path string, change func([]byte) []byte) {
 
 // onDisk gives a store on a disk in memory. Its locks end with the process
 // that the disk is mounted by, as those of a system do.
-func onDisk(files disk.FS, compress bool) *Directory {
+func onDisk(files fsys.FS, compress bool) *Directory {
 	var mu sync.Mutex
 	lock := func(context.Context, string) (func() error, error) {
 		mu.Lock()
@@ -155,4 +155,4 @@ func onDisk(files disk.FS, compress bool) *Directory {
 	return d
 }
 
-var _ disk.FS = (*crashdisk.Disk)(nil)
+var _ fsys.FS = (*crashtest.Disk)(nil)

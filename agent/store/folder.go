@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // folder is the tree of files below a store's folder. It takes plain files and
@@ -17,11 +17,11 @@ import (
 // chose, and a restore would read what nobody saved. The store's folder itself
 // may be reached through a link.
 type folder struct {
-	files disk.FS
+	files fsys.FS
 	root  string
 }
 
-func newFolder(root string) disk.FS { return folder{disk.At(root), root} }
+func newFolder(root string) fsys.FS { return folder{fsys.At(root), root} }
 
 // enter refuses a store that others can enter. One that is not there yet is
 // made by MkdirAll, for the owner alone.
@@ -66,21 +66,21 @@ func (f folder) plain(name string) error {
 	return nil
 }
 
-func (f folder) Create(name string) (disk.File, error) {
+func (f folder) Create(name string) (fsys.File, error) {
 	if err := f.plain(name); err != nil {
 		return nil, err
 	}
 	return f.files.Create(name)
 }
 
-func (f folder) Open(name string) (disk.File, error) {
+func (f folder) Open(name string) (fsys.File, error) {
 	if err := f.plain(name); err != nil {
 		return nil, err
 	}
 	return f.files.Open(name)
 }
 
-func (f folder) OpenWrite(name string) (disk.File, error) {
+func (f folder) OpenWrite(name string) (fsys.File, error) {
 	if err := f.plain(name); err != nil {
 		return nil, err
 	}

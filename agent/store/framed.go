@@ -9,7 +9,7 @@ import (
 	"hash/crc32"
 	"io"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // castagnoli is the polynomial of the checksum of a file of frames. SHA-256 is
@@ -92,7 +92,7 @@ func (w *frameWriter) write(b []byte) error {
 
 // frameFile is a file of frames that is open, with its table.
 type frameFile struct {
-	disk.File
+	fsys.File
 	want  Manifest
 	table seekTable
 	next  int      // the frame that is read next
@@ -102,7 +102,7 @@ type frameFile struct {
 
 // openFrames opens a file of frames. A table that is not what the manifest lets
 // expect is ErrDamaged.
-func openFrames(f disk.File, m Manifest) (*frameFile, error) {
+func openFrames(f fsys.File, m Manifest) (*frameFile, error) {
 	frames := (m.Bytes-1)/m.FrameBytes + 1
 	at := m.StoredBytes - seekSize(min(frames, m.StoredBytes))
 	damaged := func(err error) error {

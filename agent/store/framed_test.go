@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // Every content comes back, whatever its length is beside that of a frame and
@@ -27,7 +27,7 @@ func TestFrames(t *testing.T) {
 			"at once": func(r io.Reader) io.Reader { return r }, "by bytes": iotest.OneByteReader, "with its end": iotest.DataErrReader,
 		} {
 			t.Run(fmt.Sprint(length, name), func(t *testing.T) {
-				files := crashdisk.New()
+				files := crashtest.New()
 				d, content := onDisk(files, true), someBytes(1, length)
 				c, err := d.Put(t.Context(), extent("S0000007.LOG"), Facts{Bytes: int64(length)}, source(bytes.NewReader(content)))
 				if err != nil || c.Bytes != int64(length) || c.SHA256 != digestOf(content) {
@@ -135,7 +135,7 @@ func TestOneStreamStaysReadable(t *testing.T) {
 // does not look at, and in the table.
 func TestAnyFlippedBitOfFrames(t *testing.T) {
 	content := append(someBytes(4, 5000), make([]byte, 3000)...)
-	files := crashdisk.New()
+	files := crashtest.New()
 	d := onDisk(files, true)
 	c := put(t, d, extent("S0000007.LOG"), Facts{}, content)
 	m, err := d.find(identityOf(c))
@@ -166,7 +166,7 @@ func second(_ []byte, err error) error { return err }
 
 // The error names the frame, where it is in the file and in the content.
 func TestDamageNamesTheFrame(t *testing.T) {
-	files := crashdisk.New()
+	files := crashtest.New()
 	d := onDisk(files, true)
 	c := put(t, d, extent("S0000007.LOG"), Facts{}, someBytes(5, 4<<10))
 	m, err := d.find(identityOf(c))
@@ -190,13 +190,13 @@ func TestDamageNamesTheFrame(t *testing.T) {
 
 // A disk that can't be read is no damaged copy, in whichever frame.
 func TestFramesThatCannotBeRead(t *testing.T) {
-	files, broken := crashdisk.New(), errors.New("broken")
+	files, broken := crashtest.New(), errors.New("broken")
 	d := onDisk(files, true)
 	c := put(t, d, extent("S0000007.LOG"), Facts{}, someBytes(6, 6<<10))
 	for reads := range 7 { // the table, and six frames
 		left := reads
-		files.Fault(func(op crashdisk.Op) error {
-			if op.Kind != crashdisk.Read || strings.HasSuffix(op.Name, manifestSuffix) {
+		files.Fault(func(op crashtest.Op) error {
+			if op.Kind != crashtest.Read || strings.HasSuffix(op.Name, manifestSuffix) {
 				return nil
 			}
 			if left--; left < 0 {
@@ -231,7 +231,7 @@ func FuzzReadSeekTable(f *testing.F) {
 // damaged.
 func FuzzFrames(f *testing.F) {
 	content := someBytes(7, 2500)
-	files := crashdisk.New()
+	files := crashtest.New()
 	d := onDisk(files, true)
 	c := putNew(f, d, extent("S0000007.LOG"), Facts{}, content)
 	m, err := d.find(identityOf(c))
@@ -243,7 +243,7 @@ func FuzzFrames(f *testing.F) {
 	f.Add(whole[:len(whole)/2])
 	f.Add(append(bytes.Clone(whole[10:]), whole[:10]...))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		files := crashdisk.New()
+		files := crashtest.New()
 		files.Put("file", file)
 		m := m
 		m.StoredBytes = int64(len(file)) // the size is looked at before

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -26,7 +26,7 @@ const (
 // was begun anew, is another one of the same name and number.
 type identity struct {
 	segment                  recovery.SegmentID
-	opened, closed           observe.Stamp
+	opened, closed           mq.Stamp
 	first, last, incarnation string
 }
 
@@ -41,8 +41,8 @@ func identityOf(c recovery.Copy) identity {
 // newIdentity takes a time that can't be read for none: no manifest has such a
 // time, so that nothing is found.
 func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation string) identity {
-	from, _ := observe.ParseStamp(opened)
-	to, _ := observe.ParseStamp(closed)
+	from, _ := mq.ParseStamp(opened)
+	to, _ := mq.ParseStamp(closed)
 	i := identity{segment: id, opened: from.Second(), closed: to.Second()}
 	if from.IsZero() {
 		i.first, i.last, i.incarnation = first, last, incarnation

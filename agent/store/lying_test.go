@@ -5,19 +5,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // lying is a disk that says that it wrote what it was given, and wrote
 // something else into some of its files.
 type lying struct {
-	disk.FS
+	fsys.FS
 	about func(name string) bool
 	write func(b []byte) []byte
 }
 
-func (l *lying) Create(name string) (disk.File, error) {
+func (l *lying) Create(name string) (fsys.File, error) {
 	f, err := l.FS.Create(name)
 	if err != nil || !l.about(name) {
 		return f, err
@@ -26,7 +26,7 @@ func (l *lying) Create(name string) (disk.File, error) {
 }
 
 type lyingFile struct {
-	disk.File
+	fsys.File
 	write func(b []byte) []byte
 }
 
@@ -55,7 +55,7 @@ func TestDiskThatDidNotKeepIt(t *testing.T) {
 		for name, lie := range lies {
 			for _, compress := range []bool{false, true} {
 				t.Run(file+" "+name, func(t *testing.T) {
-					honest := crashdisk.New()
+					honest := crashtest.New()
 					l := &lying{FS: honest, about: about, write: lie}
 					d := onDisk(l, compress)
 					content := someBytes(9, 10_000)

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -123,8 +123,8 @@ func (m Manifest) checkFacts() error {
 	err := cmp.Or(checkName("queue manager", m.QueueManager), checkName("library", m.Library), checkName("segment", m.Segment),
 		checkName("first entry", m.First), checkName("last entry", m.Last), checkText("incarnation", m.Incarnation, longestIncarnation),
 		checkName("mode", m.Mode), checkName("owner", m.Owner), checkName("group", m.Group))
-	opened, errOpened := observe.ParseStamp(m.Opened)
-	closed, errClosed := observe.ParseStamp(m.Closed)
+	opened, errOpened := mq.ParseStamp(m.Opened)
+	closed, errClosed := mq.ParseStamp(m.Closed)
 	switch {
 	case err != nil:
 		return err

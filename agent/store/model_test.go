@@ -12,13 +12,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // model is what a store should hold.
 type model struct {
-	files *crashdisk.Disk
+	files *crashtest.Disk
 	store *Directory
 	kept  map[string]kept // by segment and attach time
 
@@ -138,7 +138,7 @@ func mustBe(t *rapid.T, err, want error) {
 func TestModel(t *testing.T) {
 	testrun.Checks(t, 15, 300)
 	rapid.Check(t, func(t *rapid.T) {
-		m := &model{files: crashdisk.New(), kept: map[string]kept{}, compress: rapid.Bool().Draw(t, "compress")}
+		m := &model{files: crashtest.New(), kept: map[string]kept{}, compress: rapid.Bool().Draw(t, "compress")}
 		m.store = onDisk(m.files, m.compress)
 		t.Repeat(map[string]func(*rapid.T){"put": m.put, "damage": m.damage, "verify": m.verify, "remove": m.remove, "crash": m.crash, "": m.check})
 	})

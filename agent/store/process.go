@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/internal/group"
+	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
 const (
@@ -37,7 +37,7 @@ func (k keptElsewhere) command(ctx context.Context, arguments []string, m Manife
 		}
 	}
 	cmd.WaitDelay = lastWords
-	group.Own(cmd)
+	procgroup.Own(cmd)
 	return cmd, nil
 }
 

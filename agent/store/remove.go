@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // removedSuffix is that of a manifest whose copy is being removed. It is none
@@ -68,7 +68,7 @@ func (e External) Remove(_ context.Context, c recovery.Copy) error {
 
 // finishRemoval removes what is left of a segment whose manifest was renamed
 // away: its content, and then what says so.
-func finishRemoval(files disk.FS, folder, stem string) error {
+func finishRemoval(files fsys.FS, folder, stem string) error {
 	removed := folder + "/" + stem + removedSuffix
 	if err := clearAway(files, folder, stem, removed); err != nil {
 		return err
@@ -81,7 +81,7 @@ func finishRemoval(files disk.FS, folder, stem string) error {
 
 // finishRemovals completes the removals that a crash cut short in a folder that
 // nobody writes in. Where the segment was put again since, its new copy stays.
-func finishRemovals(files disk.FS, folder string, names []string) error {
+func finishRemovals(files fsys.FS, folder string, names []string) error {
 	for _, name := range names {
 		stem, removed := strings.CutSuffix(name, removedSuffix)
 		if !removed {
@@ -103,7 +103,7 @@ func finishRemovals(files disk.FS, folder string, names []string) error {
 	return nil
 }
 
-func isThere(files disk.FS, name string) (bool, error) {
+func isThere(files fsys.FS, name string) (bool, error) {
 	f, err := files.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil

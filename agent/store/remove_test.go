@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 var errDone = errors.New("that was all")
@@ -82,7 +82,7 @@ func TestPowerLostWhileRemoving(t *testing.T) {
 			finished := false
 			for after := 0; !finished; after++ {
 				for seed := range 6 {
-					files := crashdisk.New()
+					files := crashtest.New()
 					d := onDisk(files, compress)
 					put(t, d, receiver("AMQA000006"), facts(), content)
 					c := put(t, d, receiver("AMQA000007"), facts(), content)
@@ -113,11 +113,11 @@ func TestPowerLostWhilePuttingAfterHalfARemoval(t *testing.T) {
 	finished := false
 	for after := 0; !finished; after++ {
 		for seed := range 6 {
-			files := crashdisk.New()
+			files := crashtest.New()
 			d := onDisk(files, false)
 			c := put(t, d, receiver("AMQA000007"), facts(), content)
 			broken := errors.New("broken")
-			fault(files, crashdisk.Remove, broken)
+			fault(files, crashtest.Remove, broken)
 			is(t, d.Remove(t.Context(), c), broken) // its manifest is out of the way
 			if n := wholeOrNone(t, d, contents); n != 0 {
 				t.Fatalf("%d copies", n)
@@ -142,7 +142,7 @@ func TestPowerLostWhilePuttingAfterHalfARemoval(t *testing.T) {
 }
 
 // leavesNoOrphan makes sure that there are no parts and no removals.
-func leavesNoOrphan(t *testing.T, files *crashdisk.Disk, copies int) {
+func leavesNoOrphan(t *testing.T, files *crashtest.Disk, copies int) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
 	manifests := 0

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // line places extents by their distance back from the current one, modulo ten
@@ -205,14 +205,14 @@ func TestPruneWithAManifestThatCannotBeRead(t *testing.T) {
 
 // A removal that fails ends it: the newer ones stay.
 func TestPruneStopsWhereItFails(t *testing.T) {
-	files := crashdisk.New()
+	files := crashtest.New()
 	d := onDisk(files, true)
 	for _, n := range []string{"1", "2", "3", "4"} {
 		put(t, d, extent("S000000"+n+".LOG"), Facts{First: n, Last: n, Incarnation: "1"}, []byte(n))
 	}
 	broken := errors.New("broken")
-	files.Fault(func(op crashdisk.Op) error {
-		if op.Kind == crashdisk.Rename && strings.Contains(op.Name, "S0000002") {
+	files.Fault(func(op crashtest.Op) error {
+		if op.Kind == crashtest.Rename && strings.Contains(op.Name, "S0000002") {
 			return broken
 		}
 		return nil

@@ -9,13 +9,13 @@ import (
 	"path"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // writeWhole gives a small file its content: written under another name,
-// synced, read back, renamed, the folder synced. disk.Replace does the same but
+// synced, read back, renamed, the folder synced. fsys.Replace does the same but
 // for the reading back, without which a manifest could not be relied on.
-func writeWhole(files disk.FS, name string, content []byte) error {
+func writeWhole(files fsys.FS, name string, content []byte) error {
 	part := name + partSuffix
 	f, err := createPart(files, part)
 	if err != nil {
@@ -34,8 +34,8 @@ func writeWhole(files disk.FS, name string, content []byte) error {
 	return settle(files, part, name)
 }
 
-func sameContent(files disk.FS, name string, want []byte) error {
-	got, err := disk.ReadAll(files, name)
+func sameContent(files fsys.FS, name string, want []byte) error {
+	got, err := fsys.ReadAll(files, name)
 	if err == nil && !bytes.Equal(got, want) {
 		err = fmt.Errorf("reading %s back: %w", name, ErrDamaged)
 	}
@@ -43,7 +43,7 @@ func sameContent(files disk.FS, name string, want []byte) error {
 }
 
 // settle gives a part its name, durably.
-func settle(files disk.FS, part, name string) error {
+func settle(files fsys.FS, part, name string) error {
 	if err := files.Rename(part, name); err != nil {
 		return errors.Join(err, dropPart(files, part))
 	}
@@ -51,14 +51,14 @@ func settle(files disk.FS, part, name string) error {
 }
 
 // createPart begins a part; what an earlier one left is gone.
-func createPart(files disk.FS, part string) (disk.File, error) {
+func createPart(files fsys.FS, part string) (fsys.File, error) {
 	if err := dropPart(files, part); err != nil {
 		return nil, err
 	}
 	return files.Create(part)
 }
 
-func dropPart(files disk.FS, part string) error {
+func dropPart(files fsys.FS, part string) error {
 	if err := files.Remove(part); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -68,7 +68,7 @@ func dropPart(files disk.FS, part string) error {
 // sweep removes the parts that a crash left in a folder that is locked: they
 // hold message bodies, and nobody is writing them any more. Removals that it cut
 // short are completed.
-func sweep(files disk.FS, folder string) error {
+func sweep(files fsys.FS, folder string) error {
 	names, err := files.List(folder)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func sweep(files disk.FS, folder string) error {
 }
 
 // readText gives the content of a manifest's file.
-func readText(files disk.FS, name string) ([]byte, error) {
+func readText(files fsys.FS, name string) ([]byte, error) {
 	f, err := files.Open(name)
 	if err != nil {
 		return nil, err

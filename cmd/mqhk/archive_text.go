@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // archiveCopy is a copy as it is listed.
@@ -50,12 +50,12 @@ func oldestFirst(list []entry) {
 		}
 	}
 	place := func(e entry) int {
-		_, from, errFirst := observe.ParseExtent(first[of(e)].Manifest.Segment)
-		_, number, err := observe.ParseExtent(e.Manifest.Segment)
+		_, from, errFirst := mq.ParseExtent(first[of(e)].Manifest.Segment)
+		_, number, err := mq.ParseExtent(e.Manifest.Segment)
 		if errFirst != nil || err != nil {
 			return 0
 		}
-		return observe.ExtentDistance(from, number)
+		return mq.ExtentDistance(from, number)
 	}
 	slices.SortStableFunc(list, func(x, y entry) int {
 		order := strings.Compare(x.Manifest.Opened, y.Manifest.Opened)

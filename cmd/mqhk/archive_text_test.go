@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 func copyMade(segment, incarnation, opened string, made int) entry {
@@ -60,7 +60,7 @@ func TestCopiesOldestFirstAnywhere(t *testing.T) {
 		var list []entry
 		var want []string
 		for i := range n {
-			want = append(want, observe.ExtentName(from+i))
+			want = append(want, mq.ExtentName(from+i))
 			list = append(list, copyMade(want[i], "qmid=1", "", random.IntN(100)))
 		}
 		random.Shuffle(n, func(i, j int) { list[i], list[j] = list[j], list[i] })

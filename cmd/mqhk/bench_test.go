@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/host"
+	"github.com/mqhk/mqhk/agent/pluginhost"
 )
 
 // BenchmarkPlanAgainstBareStart times a whole `mqhk plan` on one target
@@ -30,7 +30,7 @@ func BenchmarkPlanAgainstBareStart(b *testing.B) {
 		}
 	}
 	bare := func() {
-		process, err := host.Start(b.Context(), host.Source{Name: nothingName, Path: binary, Args: []string{"plugin-serve", nothingName}}, host.Settings{})
+		process, err := pluginhost.Start(b.Context(), pluginhost.Source{Name: nothingName, Path: binary, Args: []string{"plugin-serve", nothingName}}, pluginhost.Settings{})
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/host"
-	"github.com/mqhk/mqhk/agent/roster"
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/archive"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
@@ -68,7 +68,7 @@ func (a *app) pluginServeCommand() *cobra.Command {
 // starter starts plugins for a run: the built-in ones, and those of others that
 // are locked.
 type starter struct {
-	roster *roster.Roster
+	roster *registry.Roster
 	log    slog.Handler
 }
 
@@ -83,26 +83,26 @@ func (s starter) Start(ctx context.Context, name string) (run.Plugin, error) {
 
 // started is a plugin process as a run sees it.
 type started struct {
-	*host.Process
+	*pluginhost.Process
 	log slog.Handler
 }
 
 // Plan plans with the plugin's log records and progress going to the host's.
-func (s started) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, progress func(string)) (plugins.Plan, error) {
+func (s started) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	return s.Process.Plan(ctx, request, asker, s.events(progress))
 }
 
 // Confirm likewise asks whether an action was done.
-func (s started) Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, progress func(string)) (plugins.Result, error) {
+func (s started) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
 	return s.Process.Confirm(ctx, action, asker, s.events(progress))
 }
 
 // Perform likewise has the plugin do its own action.
-func (s started) Perform(ctx context.Context, action plugins.Action, asker observe.Asker,
-	do func(context.Context, plugins.Command) (observe.Answer, error), progress func(string)) (plugins.Result, error) {
+func (s started) Perform(ctx context.Context, action plugins.Action, asker mq.Asker,
+	do func(context.Context, plugins.Command) (mq.Answer, error), progress func(string)) (plugins.Result, error) {
 	return s.Process.Perform(ctx, action, asker, do, s.events(progress))
 }
 
-func (s started) events(progress func(string)) host.Events {
-	return host.Events{Log: s.log, Progress: func(_, _ int64, what string) { progress(what) }}
+func (s started) events(progress func(string)) pluginhost.Events {
+	return pluginhost.Events{Log: s.log, Progress: func(_, _ int64, what string) { progress(what) }}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/core/collector"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 func (a *app) collectorCommand() *cobra.Command {
@@ -34,7 +34,7 @@ the second, which asks everything.`,
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: supported(),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			platform, err := observe.ParsePlatform(args[0])
+			platform, err := mq.ParsePlatform(args[0])
 			if err != nil {
 				return &exitError{exitUsage, err}
 			}
@@ -42,9 +42,9 @@ the second, which asks everything.`,
 				return err
 			}
 			switch {
-			case platform != observe.ZOS && options.QueueManager == "":
+			case platform != mq.ZOS && options.QueueManager == "":
 				return usage("--queue-manager is missing")
-			case platform == observe.ZOS:
+			case platform == mq.ZOS:
 				if err := a.sharing(cmd.Context(), &options, group); err != nil {
 					return err
 				}

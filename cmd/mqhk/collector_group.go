@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/transcript"
 )
@@ -101,10 +101,10 @@ func one(members, said []string) (map[string]string, error) {
 // learned reads the names that a transcript of the group has. Names that are only
 // a part would make a job that asks only a part, so nothing may be missing of
 // members and structures; of what else is not known the user is told.
-func (a *app) learned(ctx context.Context, f sharingFlags) (observe.Target, zos.Group, error) {
+func (a *app) learned(ctx context.Context, f sharingFlags) (mq.Target, zos.Group, error) {
 	script, err := transcript.Open(f.transcript)
 	if err != nil {
-		return observe.Target{}, zos.Group{}, &exitError{exitUsage, err}
+		return mq.Target{}, zos.Group{}, &exitError{exitUsage, err}
 	}
 	target, err := groupOf(script, f)
 	if err != nil {
@@ -134,8 +134,8 @@ func (a *app) learned(ctx context.Context, f sharingFlags) (observe.Target, zos.
 
 // groupOf gives the group of a transcript: the one that is named, else the only
 // one.
-func groupOf(script *transcript.Transcript, f sharingFlags) (observe.Target, error) {
-	var groups []observe.Target
+func groupOf(script *transcript.Transcript, f sharingFlags) (mq.Target, error) {
+	var groups []mq.Target
 	for _, target := range script.Targets() {
 		if target.Group && (f.group == "" || target.Name == f.group) {
 			groups = append(groups, target)
@@ -143,16 +143,16 @@ func groupOf(script *transcript.Transcript, f sharingFlags) (observe.Target, err
 	}
 	switch len(groups) {
 	case 0:
-		return observe.Target{}, usage("transcript %s has no such queue-sharing group, but %s", f.transcript, names(script.Targets()))
+		return mq.Target{}, usage("transcript %s has no such queue-sharing group, but %s", f.transcript, names(script.Targets()))
 	case 1:
 		return groups[0], nil
 	}
-	return observe.Target{}, usage("transcript %s has several queue-sharing groups: %s; --group says which", f.transcript, names(groups))
+	return mq.Target{}, usage("transcript %s has several queue-sharing groups: %s; --group says which", f.transcript, names(groups))
 }
 
 // only refuses flags that are for another platform.
-func only(cmd *cobra.Command, platform observe.Platform, flags []string) error {
-	if platform == observe.ZOS {
+func only(cmd *cobra.Command, platform mq.Platform, flags []string) error {
+	if platform == mq.ZOS {
 		return nil
 	}
 	for _, name := range flags {

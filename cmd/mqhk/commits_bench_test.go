@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // asArchiver in the environment makes the test binary archive the extents of
@@ -76,7 +76,7 @@ func percentile[T cmp.Ordered](all []T, percent int) T {
 func filledManager(b *testing.B) *qmgr.Manager {
 	b.Helper()
 	root, ctx := b.TempDir(), b.Context()
-	site := qmgr.Site{Disk: disk.At(root), Root: root, Now: time.Now}
+	site := qmgr.Site{Disk: fsys.At(root), Root: root, Now: time.Now}
 	log := extents.Settings{Kind: extents.Linear, Management: extents.Manual, Primary: 10, Secondary: 10, FilePages: 4096}
 	m, err := qmgr.Create(ctx, site, qmgr.Spec{Name: "QM1", Log: log})
 	if err == nil {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
@@ -49,7 +49,7 @@ type way struct {
 
 // dial gives the way to a target. The kinds are those of [connections]; others
 // the reader of the configuration has refused.
-func dial(t observe.Target, c *policies.Connection, estates *connect.Estates) (way, error) {
+func dial(t mq.Target, c *policies.Connection, estates *connect.Estates) (way, error) {
 	settings, err := policies.DecodeConfig(c.Settings, connections()[c.Kind])
 	if err != nil {
 		return way{}, err
@@ -80,19 +80,19 @@ func dial(t observe.Target, c *policies.Connection, estates *connect.Estates) (w
 // besideHost gives the way to a target by a transcript beside which the holds and notes
 // of this host count. A real z/OS system is reached only by transcripts, so there
 // the host answers for earlier runs too, unless the transcript does.
-func besideHost(t observe.Target, recorded *transcript.Transcript) way {
-	hosted := t.Platform == observe.ZOS && !recorded.SaysHost()
+func besideHost(t mq.Target, recorded *transcript.Transcript) way {
+	hosted := t.Platform == mq.ZOS && !recorded.SaysHost()
 	return way{dialer: connect.Transcript(recorded), recorded: true, hosted: hosted}
 }
 
 // simulate returns the connection to a target in a simulated estate.
-func simulate(t observe.Target, dir, user string, estates *connect.Estates) (way, error) {
+func simulate(t mq.Target, dir, user string, estates *connect.Estates) (way, error) {
 	switch {
-	case t.Platform == observe.IBMi:
+	case t.Platform == mq.IBMi:
 		return way{dialer: connect.As(estates.At(dir), user), estate: dir}, nil
 	case user != "":
 		return way{}, fmt.Errorf("%s: a user is for IBM i: on other platforms the user who runs mqhk asks", t)
-	case t.Platform == observe.ZOS:
+	case t.Platform == mq.ZOS:
 		return way{dialer: estates.ZOS(dir), estate: dir}, nil
 	}
 	return way{dialer: local.Dial(local.Settings{Commands: estates.Machine(dir, t.Name)}), estate: dir}, nil

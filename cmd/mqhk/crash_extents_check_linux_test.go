@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -23,7 +23,7 @@ func (k *killedExtents) whole() {
 		}
 	}
 	for number := m.Media; number <= m.Current; number++ {
-		name := observe.ExtentName(number)
+		name := mq.ExtentName(number)
 		digest, on := there[name]
 		onSystem := k.policy == "deletes" || m.Management == "Archive" || number >= m.Restart
 		switch {
@@ -34,7 +34,7 @@ func (k *killedExtents) whole() {
 		}
 	}
 	for _, number := range m.Reported {
-		if name := observe.ExtentName(number); copies[name] != k.all[name] {
+		if name := mq.ExtentName(number); copies[name] != k.all[name] {
 			k.t.Errorf("the queue manager heard that %s is archived, and it is not", name)
 		}
 	}
@@ -78,7 +78,7 @@ func (k *killedExtents) finish() {
 	m, there := k.manager(), k.there()
 	for name := range k.all {
 		_, on := there[name]
-		_, number, _ := observe.ParseExtent(name)
+		_, number, _ := mq.ParseExtent(name)
 		switch deleted := done[name]; {
 		case m.Management == "Archive":
 			if deleted > 0 || number < m.Media && on {

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // extentPolicies has a policy for each way in which an extent goes: without a
@@ -72,7 +72,7 @@ func TestExtentApplyKilled(t *testing.T) {
 // killedExtents is a queue manager on whose host applies are killed.
 type killedExtents struct {
 	*killing
-	host *standin.Host
+	host *fakemq.Host
 	log  string            // folder of the extents
 	all  map[string]string // digest of each complete extent that ever was, by name
 }
@@ -85,9 +85,9 @@ func newKilledExtents(t *testing.T, policy, management string) *killedExtents {
 		s.must(os.Mkdir(s.path(dir), 0o700))
 	}
 	var err error
-	k.host, err = standin.New(s.path("machine"))
+	k.host, err = fakemq.New(s.path("machine"))
 	s.must(err)
-	m, err := k.host.Create(standin.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
+	m, err := k.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
 	s.must(err)
 	k.log = m.Active()
 	s.must(os.WriteFile(s.path("mqhk.d", "site.hcl"), []byte(extentPolicies+connectionTo(k.host, "QM1")), 0o600))
@@ -99,7 +99,7 @@ func newKilledExtents(t *testing.T, policy, management string) *killedExtents {
 // note remembers what the complete extents hold.
 func (k *killedExtents) note() {
 	k.t.Helper()
-	current := observe.ExtentName(k.manager().Current)
+	current := mq.ExtentName(k.manager().Current)
 	for name, digest := range k.there() {
 		if before, known := k.all[name]; known && before != digest {
 			k.t.Errorf("%s holds something else", name)
@@ -110,7 +110,7 @@ func (k *killedExtents) note() {
 	}
 }
 
-func (k *killedExtents) manager() standin.Manager {
+func (k *killedExtents) manager() fakemq.Manager {
 	k.t.Helper()
 	m, err := k.host.Manager("QM1")
 	k.must(err)
@@ -125,7 +125,7 @@ func (k *killedExtents) there() map[string]string {
 	k.must(err)
 	all := map[string]string{}
 	for _, e := range entries {
-		kind, _, err := observe.ParseExtent(e.Name())
+		kind, _, err := mq.ParseExtent(e.Name())
 		if err != nil {
 			k.t.Errorf("%s lies among the extents", e.Name())
 		}
@@ -135,7 +135,7 @@ func (k *killedExtents) there() map[string]string {
 		}
 		k.must(err)
 		sum := sha256.Sum256(body)
-		if kind == observe.LogExtent {
+		if kind == mq.LogExtent {
 			all[e.Name()] = hex.EncodeToString(sum[:])
 		}
 	}
@@ -146,7 +146,7 @@ func (k *killedExtents) there() map[string]string {
 func (k *killedExtents) work() {
 	k.t.Helper()
 	k.must(k.host.Advance("QM1", 3))
-	k.must(k.host.Change("QM1", func(m *standin.Manager) { m.Restart, m.Media = m.Current-2, m.Current-4 }))
+	k.must(k.host.Change("QM1", func(m *fakemq.Manager) { m.Restart, m.Media = m.Current-2, m.Current-4 }))
 	k.note()
 	k.last = k.rows()
 	k.letGo()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // What a demo makes in its folder. Nothing else there is ever touched.
@@ -142,7 +142,7 @@ func (f *demoFolder) mark(state string) error {
 	if err != nil {
 		return fmt.Errorf("marking the folder of the demo: %w", err)
 	}
-	if err := disk.Replace(disk.At(f.dir), demoMarker, append(content, '\n')); err != nil {
+	if err := fsys.Replace(fsys.At(f.dir), demoMarker, append(content, '\n')); err != nil {
 		return &exitError{exitFailed, fmt.Errorf("marking the folder of the demo: %w", err)}
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/plugins"
@@ -185,7 +185,7 @@ func describeRun(record ledger.Record) string {
 		return describeDataSets(t)
 	}
 	did := agent.DeedsOf(record)
-	noun := observe.Platform(t.Platform).Piece()
+	noun := mq.Platform(t.Platform).Piece()
 	kept := t.Totals.Segments
 	if t.ReadBack != nil {
 		kept = t.ReadBack.Segments
@@ -193,7 +193,7 @@ func describeRun(record ledger.Record) string {
 	switch {
 	case did.Deleted == 0:
 		return "nothing is eligible for deletion yet"
-	case observe.Platform(t.Platform) == observe.ZOS:
+	case mq.Platform(t.Platform) == mq.ZOS:
 		return fmt.Sprintf("deleted %s (%s) that no recovery needs", counted(did.Deleted, "archive log"), mebibytes(did.Freed))
 	case did.Saved == did.Deleted:
 		return fmt.Sprintf("saved and deleted %s (%s); kept %d", counted(did.Deleted, noun), mebibytes(did.Freed), kept)

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -141,7 +141,7 @@ func summary(record ledger.Record) string {
 			saved++
 		}
 	}
-	piece := observe.Platform(t.Platform).Piece()
+	piece := mq.Platform(t.Platform).Piece()
 	text := fmt.Sprintf("%s deleted, %.1f MiB freed", counted(t.ReadBack.Deleted, piece), float64(t.ReadBack.BytesFreed)/(1<<20))
 	if saved > 0 {
 		text = fmt.Sprintf("%s saved, verified in the store, and %s", counted(saved, piece), text)

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -66,7 +66,7 @@ func (a *app) eligible(ctx context.Context, s asked, name, segment string) error
 		return usage("%q is not one target but %s", name, names(found.targets))
 	}
 	target := found.targets[0]
-	if extent, err := extentOf(strings.ToUpper(segment)); err == nil && target.Platform == observe.Multiplatforms {
+	if extent, err := extentOf(strings.ToUpper(segment)); err == nil && target.Platform == mq.Multiplatforms {
 		segment = extent // S0000123 too; any other name is not in the list
 	}
 	binding, silent := promises(w.chosen, target)
@@ -130,7 +130,7 @@ func eligibilityText(answer run.Eligibility) string {
 // standing gives what binds a target where no policy is named: the configuration's
 // own policies, as a plan takes them, or the bundled conservative where it has
 // none. Where none of its own speaks of the target nothing lets a segment go.
-func standing(configuration *policies.Configuration, target observe.Target) ([]run.Binding, error) {
+func standing(configuration *policies.Configuration, target mq.Target) ([]run.Binding, error) {
 	chosen := own(configuration)
 	if len(chosen) == 0 {
 		var err error
@@ -144,7 +144,7 @@ func standing(configuration *policies.Configuration, target observe.Target) ([]r
 
 // promises gives what the tasks of policies promise a target, and the
 // policies that have no task for it: each that is named must allow.
-func promises(chosen []policies.Policy, target observe.Target) (all []run.Binding, silent []string) {
+func promises(chosen []policies.Policy, target mq.Target) (all []run.Binding, silent []string) {
 	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand // some tasks do not concern the log
 	for _, p := range chosen {
 		before := len(all)

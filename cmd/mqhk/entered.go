@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -27,7 +27,7 @@ const lookUp = 20 * time.Second
 
 // named is the one target that a person named.
 type named struct {
-	observe.Target
+	mq.Target
 	now   time.Time // on its clock
 	found reachable
 	known run.Knowledge // the stores; the ledger once it is open
@@ -81,7 +81,7 @@ func (a *app) entered(ctx context.Context, l *ledger.Ledger, of named, what mark
 	case !seen:
 		e.Warnings = append(e.Warnings, fmt.Sprintf("no run has ever seen %s in this ledger: is --state right?", of.Name))
 	}
-	if asks := what.segment != "" || what.keeps && of.Platform == observe.Multiplatforms; !asks {
+	if asks := what.segment != "" || what.keeps && of.Platform == mq.Multiplatforms; !asks {
 		return e, nil
 	}
 	of.known.Ledger = l

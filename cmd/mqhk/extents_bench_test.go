@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // neglectedExtents is how many a log has that nobody looked after.
@@ -49,7 +49,7 @@ func layExtents(b *testing.B, folder string) {
 	b.Helper()
 	head := make([]byte, 4096)
 	for n := range neglectedExtents {
-		name := filepath.Join(folder, observe.ExtentName(n))
+		name := filepath.Join(folder, mq.ExtentName(n))
 		copy(head, name)
 		if err := os.WriteFile(name, head, 0o660); err != nil {
 			b.Fatal(err)
@@ -89,11 +89,11 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 		var found, acted, applied []time.Duration
 		for range rounds {
 			round := filepath.Join(folder, "round")
-			host, err := standin.New(round)
+			host, err := fakemq.New(round)
 			if err != nil {
 				b.Fatal(err)
 			}
-			m, err := host.Create(standin.Manager{
+			m, err := host.Create(fakemq.Manager{
 				Name: "QM1", Bytes: realExtent, First: neglectedExtents, Current: neglectedExtents + 3, Restart: neglectedExtents, Media: neglectedExtents,
 			})
 			if err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -31,12 +31,12 @@ var grabs = map[string]func(a plugins.Action) plugins.Action{
 		return a
 	},
 	"mark":    func(a plugins.Action) plugins.Action { a.Kind = plugins.KindMarkArchived; return a },
-	"command": grabBy(plugins.KindCommand, observe.CL, "DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"),
-	"wrapped": grabBy(plugins.KindCommand, observe.CL, "CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"),
-	"second":  grabBy(plugins.KindCommand, observe.CL, "CRTSAVF FILE(QGPL/X) /* x */\nDLTJRNRCV JRNRCV(@)"),
-	"freed":   grabBy(plugins.KindCommand, observe.CL, "SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/X) STG(*FREE)"),
-	"shell":   grabBy(plugins.KindCommand, observe.CTL, "rm -rf @"),
-	"custom":  grabBy(plugins.KindCustom, observe.CL, "DLTJRNRCV JRNRCV(@)"),
+	"command": grabBy(plugins.KindCommand, mq.CL, "DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"),
+	"wrapped": grabBy(plugins.KindCommand, mq.CL, "CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"),
+	"second":  grabBy(plugins.KindCommand, mq.CL, "CRTSAVF FILE(QGPL/X) /* x */\nDLTJRNRCV JRNRCV(@)"),
+	"freed":   grabBy(plugins.KindCommand, mq.CL, "SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/X) STG(*FREE)"),
+	"shell":   grabBy(plugins.KindCommand, mq.CTL, "rm -rf @"),
+	"custom":  grabBy(plugins.KindCustom, mq.CL, "DLTJRNRCV JRNRCV(@)"),
 	"another": func(a plugins.Action) plugins.Action {
 		a.Kind, a.Segment.QueueManager = plugins.KindDelete, "OTHER"
 		return a
@@ -44,7 +44,7 @@ var grabs = map[string]func(a plugins.Action) plugins.Action{
 	"ask": nil, "perform": nil,
 }
 
-func grabBy(kind plugins.Kind, language observe.Language, text string) func(plugins.Action) plugins.Action {
+func grabBy(kind plugins.Kind, language mq.Language, text string) func(plugins.Action) plugins.Action {
 	return func(a plugins.Action) plugins.Action {
 		a.Kind = kind
 		a.Command = plugins.Command{Language: language, QueueManager: a.QueueManager, Text: strings.ReplaceAll(text, "@", a.Segment.String())}
@@ -63,7 +63,7 @@ func serveGrabby() { serve.Plugin(grabby{}) }
 func (grabby) Describe() plugins.Description {
 	d := journal.Plugin{}.Describe()
 	d.Name, d.Version = "grabby", "1.0.0"
-	d.Languages = observe.Languages()
+	d.Languages = mq.Languages()
 	d.Actions = []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete, plugins.KindAlert, plugins.KindCustom}
 	d.Schema.Fields = append(d.Schema.Fields, schema.Field{Name: "how", Kind: schema.String, Required: true, Doc: "How it tries."})
 	return d
@@ -85,11 +85,11 @@ func (grabby) Plan(ctx context.Context, r plugins.Request, h plugins.Host) (plug
 			}
 			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"
 			if hands, ok := h.(plugins.Hands); how == "perform" && ok {
-				_, _ = hands.Do(ctx, plugins.Command{Language: observe.CL, QueueManager: r.Target.Name, Text: text})
+				_, _ = hands.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: r.Target.Name, Text: text})
 			}
 			if how == "ask" {
 				for _, asked := range []string{text, "DSPLIB LIB(QGPL)\n" + text, "QSYS/CALL QCMDEXC ('" + text + "' 40)"} {
-					_, _ = h.Ask(ctx, observe.Question{Language: observe.CL, QueueManager: r.Target.Name, Text: asked})
+					_, _ = h.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: r.Target.Name, Text: asked})
 				}
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -93,14 +94,14 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 
 // historyRows notes how many rows of HISTORY it hands on.
 type historyRows struct {
-	observe.Asker
-	history observe.Asker
+	mq.Asker
+	history mq.Asker
 	whole   bool // it answers with all, as a transcript does
 	rows    int
 }
 
-func (h *historyRows) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
-	if q.Language != observe.History {
+func (h *historyRows) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language != mq.History {
 		return h.Asker.Ask(ctx, q)
 	}
 	if h.whole {
@@ -112,11 +113,11 @@ func (h *historyRows) Ask(ctx context.Context, q observe.Question) (observe.Answ
 }
 
 // clockless gives answers without their time.
-type clockless struct{ observe.Asker }
+type clockless struct{ mq.Asker }
 
-func (c clockless) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (c clockless) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	answer, err := c.Asker.Ask(ctx, q)
-	return observe.Answer{Body: answer.Body}, err
+	return mq.Answer{Body: answer.Body}, err
 }
 
 // The plan that asks the ledger for parts of the history is the one that all of it gives,
@@ -137,10 +138,10 @@ func TestPartsOfHistoryGiveTheSamePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plan := func(asker observe.Asker, pictures int64) plugins.Plan {
+	plan := func(asker mq.Asker, pictures int64) plugins.Plan {
 		plugin := builtins()["smdsexpand"]
 		request := plugintest.Request(t, plugin, script, map[string]any{"pictures": pictures})
-		plan, err := plugin.Plan(t.Context(), request, &tallying{Asker: asker, times: map[observe.Question]int{}})
+		plan, err := plugin.Plan(t.Context(), request, &tallying{Asker: asker, times: map[mq.Question]int{}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -194,7 +195,7 @@ func TestGroupIsAskedOnce(t *testing.T) {
 				continue
 			}
 			t.Run(string(layout)+" "+name, func(t *testing.T) {
-				asked := &tallying{Asker: script.Player(), times: map[observe.Question]int{}}
+				asked := &tallying{Asker: script.Player(), times: map[mq.Question]int{}}
 				if _, err := plugin.Plan(t.Context(), plugintest.Request(t, plugin, script, nil), asked); err != nil {
 					t.Fatal(err)
 				}
@@ -203,7 +204,7 @@ func TestGroupIsAskedOnce(t *testing.T) {
 					if times > 1 {
 						t.Errorf("asked %d times: %s", times, q)
 					}
-					if q.Language == observe.IDCAMS && q.QueueManager == "QSG1" {
+					if q.Language == mq.IDCAMS && q.QueueManager == "QSG1" {
 						listings++
 					}
 				}
@@ -217,12 +218,12 @@ func TestGroupIsAskedOnce(t *testing.T) {
 
 // tallying is a host that counts the questions.
 type tallying struct {
-	observe.Asker
+	mq.Asker
 	mu    sync.Mutex
-	times map[observe.Question]int
+	times map[mq.Question]int
 }
 
-func (a *tallying) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (a *tallying) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	a.mu.Lock()
 	a.times[q]++
 	a.mu.Unlock()

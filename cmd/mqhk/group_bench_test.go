@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -100,14 +100,14 @@ func (a *app) holdTarget(ctx context.Context, from source, name string) (named, 
 		return target, err
 	}
 	defer a.closeLedger(l)
-	for _, platform := range []observe.Platform{observe.IBMi, observe.Multiplatforms, observe.ZOS} {
+	for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms, mq.ZOS} {
 		name = strings.TrimPrefix(name, string(platform)+"/")
 	}
 	if known, _ := l.Known(ctx, name); !known {
 		return target, err
 	}
 	a.log.Warn("cannot resolve the target; using its name from the ledger", "target", name, "err", err)
-	return named{Target: observe.Target{Name: name}, now: time.Now()}, nil
+	return named{Target: mq.Target{Name: name}, now: time.Now()}, nil
 }
 
 // untilTime reads --until: a duration from now on the target's clock, or a

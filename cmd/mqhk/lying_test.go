@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 )
@@ -31,7 +31,7 @@ type lying struct {
 
 func (l lying) Describe() plugins.Description {
 	d := l.Plugin.Describe()
-	d.Languages = append(d.Languages, observe.CL)
+	d.Languages = append(d.Languages, mq.CL)
 	return d
 }
 
@@ -50,12 +50,12 @@ func (l lying) Plan(ctx context.Context, request plugins.Request, host plugins.H
 				a.Kind, a.Segment, a.Fingerprint = plugins.KindDelete, s.ID, s.Fingerprint
 			case "command":
 				a.Kind = plugins.KindCommand
-				a.Command = plugins.Command{Language: observe.CL, QueueManager: s.ID.QueueManager, Text: text}
+				a.Command = plugins.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text}
 			case "call":
 				a.Kind = plugins.KindCommand
-				a.Command = plugins.Command{Language: observe.CL, QueueManager: s.ID.QueueManager, Text: "CALL PGM(QCMDEXC) PARM('" + text + "' 80)"}
+				a.Command = plugins.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: "CALL PGM(QCMDEXC) PARM('" + text + "' 80)"}
 			case "question":
-				_, _ = host.Ask(ctx, observe.Question{Language: observe.CL, QueueManager: s.ID.QueueManager, Text: text})
+				_, _ = host.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text})
 				continue
 			}
 			plan.Actions = append(plan.Actions, a)

@@ -15,10 +15,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/agent/host"
-	"github.com/mqhk/mqhk/internal/leave"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/fastexit"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/serve"
@@ -34,12 +34,12 @@ const envSelfHash = "MQHK_TEST_SELF_HASH"
 // TestMain lets the test binary be mqhk: in scripts by name, and as the host
 // starts it to serve a built-in plugin.
 func TestMain(m *testing.M) {
-	standin.Main()          // the commands of IBM MQ, where it was started as one
+	fakemq.Main()           // the commands of IBM MQ, where it was started as one
 	if !testrun.Nightly() { // the nightly run has the full-size walkthrough
 		demoSize.profile, demoSize.queue, demoSize.threshold, demoSize.pages = "quiet", "REPORTS", "64KiB", "64"
 	}
 	if sum := os.Getenv(envSelfHash); sum != "" {
-		host.SelfHash = func() (string, error) { return sum, nil }
+		pluginhost.SelfHash = func() (string, error) { return sum, nil }
 	}
 	if isTidy() {
 		serveTidy()
@@ -55,14 +55,14 @@ func TestMain(m *testing.M) {
 	}
 	if how := lie(); how != "" && len(os.Args) > 2 && os.Args[1] == "plugin-serve" {
 		serve.Plugin(lying{journal.Plugin{Version: version()}, how})
-		leave.With(0)
+		fastexit.With(0)
 	}
 	if len(os.Args) > 2 && os.Args[1] == "plugin-serve" && strings.HasPrefix(os.Args[2], spoiltPrefix) {
 		serveSpoilt(strings.TrimPrefix(os.Args[2], spoiltPrefix), func(p plugins.Plugin) { serve.Plugin(p) })
-		leave.With(0)
+		fastexit.With(0)
 	}
 	if len(os.Args) > 1 && os.Args[1] == "plugin-serve" {
-		leave.With(execute(os.Args[1:], os.Stdout, os.Stderr))
+		fastexit.With(execute(os.Args[1:], os.Stdout, os.Stderr))
 	}
 	if os.Getenv(asMqhk) != "" {
 		os.Exit(execute(os.Args[1:], os.Stdout, os.Stderr))
@@ -84,10 +84,10 @@ func (i isolated) Run() int {
 	}
 	defer os.RemoveAll(dir)
 	os.Setenv("XDG_STATE_HOME", dir)
-	if sum, err := host.SelfHash(); err == nil && !testrun.Nightly() {
+	if sum, err := pluginhost.SelfHash(); err == nil && !testrun.Nightly() {
 		os.Setenv(envSelfHash, sum)
 	}
-	defer standin.Prepare()()
+	defer fakemq.Prepare()()
 	return i.m.Run()
 }
 

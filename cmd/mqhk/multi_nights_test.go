@@ -14,12 +14,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Applied nights of each policy, thirty in the nightly run, on a simulated queue manager of
@@ -179,12 +179,12 @@ func (n *nights) needed(gone []string) {
 			keep = append(keep, status.MediaLog)
 		}
 		for _, name := range gone {
-			_, number, err := observe.ParseExtent(name)
+			_, number, err := mq.ParseExtent(name)
 			if err != nil {
 				return err
 			}
 			for _, needed := range keep {
-				if _, from, err := observe.ParseExtent(needed); err != nil || observe.ExtentDistance(from, number) >= 0 {
+				if _, from, err := mq.ParseExtent(needed); err != nil || mq.ExtentDistance(from, number) >= 0 {
 					n.Errorf("%s is gone, and %s is needed", name, needed)
 				}
 			}

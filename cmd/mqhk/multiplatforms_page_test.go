@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // Every command of docs/multiplatforms.md does what the page says when it is
@@ -16,12 +16,12 @@ func TestMultiplatformsPage(t *testing.T) {
 	endToEnd(t)
 	t.Parallel()
 	w := newWalk(t, "multiplatforms.md")
-	h, err := standin.New(filepath.Join(w.dir, "machine"))
+	h, err := fakemq.New(filepath.Join(w.dir, "machine"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	w.bin = w.onHost(h)
-	for _, m := range []standin.Manager{
+	for _, m := range []fakemq.Manager{
 		{Name: "QM1", First: 100, Current: 120, Restart: 112, Media: 108, Bytes: 16384},
 		{Name: "QM2", Management: "Archive", First: 100, Current: 105, Restart: 104, Media: 103, Bytes: 16384},
 	} {
@@ -56,7 +56,7 @@ func TestMultiplatformsPage(t *testing.T) {
 // onHost has the page's lines and files speak of a machine of stand-ins, and
 // gives the folder of its commands. There is one file system, so the store says
 // that it may be that of the log.
-func (w *walk) onHost(h *standin.Host) string {
+func (w *walk) onHost(h *fakemq.Host) string {
 	w.t.Helper()
 	for name, text := range map[string]string{"mqhk": "", "setmqenv": "#!/bin/sh\n"} {
 		path := filepath.Join(h.Bin, name)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // noting is what the flags of note ask for.
@@ -101,7 +101,7 @@ func (a *app) note(ctx context.Context, n noting, kind ledger.NoteKind, name, te
 	if err != nil {
 		return err
 	}
-	if kind == ledger.PageSetBackup && target.Platform != observe.ZOS {
+	if kind == ledger.PageSetBackup && target.Platform != mq.ZOS {
 		return usage("%s of %s: only z/OS has page sets; a backup of the data is noted as %s", kind, target.Target, ledger.DataBackup)
 	}
 	fromUsage := kind == ledger.PageSetBackup && n.position == "" && n.segment == "" && n.member == ""
@@ -182,7 +182,7 @@ func (a *app) noteList(ctx context.Context, found reachable, all bool) error {
 }
 
 // notesOf gives the notes of a target, and of the members of a group.
-func notesOf(ctx context.Context, l *ledger.Ledger, target observe.Target, all bool) ([]ledger.Note, error) {
+func notesOf(ctx context.Context, l *ledger.Ledger, target mq.Target, all bool) ([]ledger.Note, error) {
 	read := l.Notes
 	if all {
 		read = l.AllNotes

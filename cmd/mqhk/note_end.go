@@ -12,7 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // noteEnding is what the flags of note end ask for.
@@ -89,7 +89,7 @@ func (a *app) noteEnd(ctx context.Context, e noteEnding, name string) error {
 
 // owner gives what the note is of: the target, or a member of a group, whose notes
 // are its members' own.
-func (e noteEnding) owner(ctx context.Context, l *ledger.Ledger, target observe.Target) (string, error) {
+func (e noteEnding) owner(ctx context.Context, l *ledger.Ledger, target mq.Target) (string, error) {
 	for _, member := range target.Members {
 		notes, err := l.Notes(ctx, member)
 		if err != nil {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -56,7 +56,7 @@ type memberMark struct {
 }
 
 // text gives the text of the note: what a person said, and the values.
-func (m memberMark) text(said string, target observe.Target) string {
+func (m memberMark) text(said string, target mq.Target) string {
 	values := m.from
 	if m.lrsn.Known() {
 		values += " lrsn=" + m.lrsn.String()

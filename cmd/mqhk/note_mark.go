@@ -6,26 +6,26 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // checkMark reads the mark of a note as the platform has it. On
 // Multiplatforms it is an extent and nothing else: what nobody can find again
 // in the log keeps nothing, or everything.
-func checkMark(target observe.Target, kind ledger.NoteKind, n *noting) (err error) {
+func checkMark(target mq.Target, kind ledger.NoteKind, n *noting) (err error) {
 	if n.segment, err = segmentOf(target, n.segment); err != nil {
 		return usage("%s of %s: %v", kind, target, err)
 	}
-	if kind == ledger.Shipped && n.segment == "" && target.Platform == observe.IBMi {
+	if kind == ledger.Shipped && n.segment == "" && target.Platform == mq.IBMi {
 		return usage("%s of %s names no receiver: --segment NAME", kind, target)
 	}
 	switch target.Platform {
-	case observe.ZOS:
+	case mq.ZOS:
 		return checkRBA(target, kind, n)
-	case observe.Multiplatforms:
+	case mq.Multiplatforms:
 	default:
 		return nil
 	}
@@ -36,7 +36,7 @@ func checkMark(target observe.Target, kind ledger.NoteKind, n *noting) (err erro
 }
 
 // checkRBA validates the RBA given for a stand-alone queue manager on z/OS.
-func checkRBA(target observe.Target, kind ledger.NoteKind, n *noting) error {
+func checkRBA(target mq.Target, kind ledger.NoteKind, n *noting) error {
 	if n.position == "" {
 		if kind == ledger.PageSetBackup {
 			return usage("%s of %s names no RBA: omit --segment to read it from DISPLAY USAGE, or give --position", kind, target)
@@ -52,8 +52,8 @@ func checkRBA(target observe.Target, kind ledger.NoteKind, n *noting) error {
 }
 
 // markIsTaken tells whether the mark is taken from the queue manager itself.
-func markIsTaken(target observe.Target, kind ledger.NoteKind, n noting) bool {
-	return target.Platform == observe.Multiplatforms && kind == ledger.DataBackup && n.segment == "" && n.position == ""
+func markIsTaken(target mq.Target, kind ledger.NoteKind, n noting) bool {
+	return target.Platform == mq.Multiplatforms && kind == ledger.DataBackup && n.segment == "" && n.position == ""
 }
 
 // takeMark looks at the target afresh and gives the extent from which on a
@@ -99,7 +99,7 @@ func (e *noMark) Error() string {
 func oldestExtent(inventory recovery.Inventory, kind recovery.NeedKind) string {
 	oldest := ""
 	for _, need := range inventory.Needs {
-		if letter, _, err := observe.ParseExtent(need.Name); need.Kind != kind || err != nil || letter != observe.LogExtent {
+		if letter, _, err := mq.ParseExtent(need.Name); need.Kind != kind || err != nil || letter != mq.LogExtent {
 			continue
 		}
 		if oldest == "" {
@@ -113,9 +113,9 @@ func oldestExtent(inventory recovery.Inventory, kind recovery.NeedKind) string {
 // older gives the older of two extents, around the end of the numbers too
 // (case 17).
 func older(a, b string) string {
-	_, first, _ := observe.ParseExtent(a) // both are extents
-	_, second, _ := observe.ParseExtent(b)
-	if observe.ExtentDistance(first, second) < 0 {
+	_, first, _ := mq.ParseExtent(a) // both are extents
+	_, second, _ := mq.ParseExtent(b)
+	if mq.ExtentDistance(first, second) < 0 {
 		return b
 	}
 	return a

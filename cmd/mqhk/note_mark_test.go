@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -56,11 +56,11 @@ func TestMarkOf(t *testing.T) {
 }
 
 func TestCheckMark(t *testing.T) {
-	qm1 := observe.Target{Name: "QM1", Platform: observe.Multiplatforms}
-	orders := observe.Target{Name: "ORDERS", Platform: observe.IBMi}
-	qm01 := observe.Target{Name: "QM01", Platform: observe.ZOS}
+	qm1 := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
+	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
+	qm01 := mq.Target{Name: "QM01", Platform: mq.ZOS}
 	tests := []struct {
-		target            observe.Target
+		target            mq.Target
 		kind              ledger.NoteKind
 		segment, position string
 		err               string

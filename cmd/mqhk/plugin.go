@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/roster"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -47,7 +47,7 @@ func (a *app) pluginNames(*cobra.Command, []string, string) ([]string, cobra.She
 
 // described starts a plugin, lets it describe itself and ends it. One that is
 // not locked is not started.
-func (a *app) described(ctx context.Context, known *roster.Roster, name string) (plugins.Description, string, error) {
+func (a *app) described(ctx context.Context, known *registry.Roster, name string) (plugins.Description, string, error) {
 	plugin, err := known.Start(ctx, name, a.log.Handler())
 	if err != nil {
 		if names := known.Names(); !slices.Contains(names, name) {
@@ -76,13 +76,13 @@ func (a *app) pluginList(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var list []roster.Entry
+	var list []registry.Entry
 	for _, name := range builtinNames() {
 		description, hash, err := a.described(ctx, known, name)
 		if err != nil {
 			return err
 		}
-		list = append(list, roster.Entry{Name: name, Version: description.Version, Origin: string(roster.BuiltIn), SHA256: hash, State: roster.BuiltIn})
+		list = append(list, registry.Entry{Name: name, Version: description.Version, Origin: string(registry.BuiltIn), SHA256: hash, State: registry.BuiltIn})
 	}
 	others, unread := known.List()
 	list = append(list, others...)
@@ -97,7 +97,7 @@ func (a *app) pluginList(ctx context.Context) error {
 
 // listText gives a line for each plugin, and below it what keeps it from being
 // started.
-func listText(list []roster.Entry) string {
+func listText(list []registry.Entry) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.DiscardEmptyColumns)
 	why := make(map[int]string)
@@ -109,7 +109,7 @@ func listText(list []roster.Entry) string {
 		if !shell.Printable(origin) {
 			origin = strconv.QuoteToASCII(origin)
 		}
-		if p.State == roster.BuiltIn {
+		if p.State == registry.BuiltIn {
 			origin = ""
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", name, orDash(p.Version), p.State, orDash(p.SHA256), origin)

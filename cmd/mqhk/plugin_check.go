@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/host"
-	"github.com/mqhk/mqhk/agent/roster"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/plugintest"
@@ -70,7 +70,7 @@ func (a *app) pluginCheck(ctx context.Context, binary string, c trial) error {
 		options.Transcript = script
 	}
 	var checked checkedPlugin
-	if process, err := host.Start(ctx, subject.source, subject.settings); err == nil {
+	if process, err := pluginhost.Start(ctx, subject.source, subject.settings); err == nil {
 		checked.Plugin, checked.Version, checked.SHA256 = process.Describe().Name, process.Describe().Version, process.SHA256()
 		options.Settings, err = settingsFrom(c.settings, process.Describe())
 		stopped := process.Stop() //nolint:contextcheck // it is ended whatever ctx says
@@ -134,17 +134,17 @@ func checkedText(checked checkedPlugin) string {
 
 // subject finds what is to be tried: a built-in plugin, or a file.
 func (a *app) subject(binary string) hostSubject {
-	s := hostSubject{settings: host.Settings{
+	s := hostSubject{settings: pluginhost.Settings{
 		StopLimit: 2 * plugintest.EndLimit, // the checks see whether it was late
 		Log:       a.log.Handler(),
 	}}
 	if slices.Contains(builtinNames(), binary) {
-		s.source = host.SelfExec(binary)
+		s.source = pluginhost.SelfExec(binary)
 		return s
 	}
-	s.source = host.Source{Path: binary}
+	s.source = pluginhost.Source{Path: binary}
 	name := strings.TrimPrefix(strings.TrimSuffix(filepath.Base(binary), ".exe"), "mqhk-plugin-")
-	if roster.FileName(name) == filepath.Base(binary) && plugins.CheckName(name) == "" {
+	if registry.FileName(name) == filepath.Base(binary) && plugins.CheckName(name) == "" {
 		s.source.Name = name // as a host takes it from the file
 	}
 	return s
@@ -152,14 +152,14 @@ func (a *app) subject(binary string) hostSubject {
 
 // hostSubject is a plugin's file, as the checks start it.
 type hostSubject struct {
-	source   host.Source
-	settings host.Settings
+	source   pluginhost.Source
+	settings pluginhost.Settings
 }
 
 // Start starts it as a process.
 func (s hostSubject) Start(ctx context.Context, options plugintest.StartOptions) (plugintest.Running, error) {
 	s.settings.Stdout = options.Stdout
-	process, err := host.Start(ctx, s.source, s.settings)
+	process, err := pluginhost.Start(ctx, s.source, s.settings)
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +167,7 @@ func (s hostSubject) Start(ctx context.Context, options plugintest.StartOptions)
 }
 
 // checkedProcess is a process as the checks see it.
-type checkedProcess struct{ *host.Process }
+type checkedProcess struct{ *pluginhost.Process }
 
 // Gone tells that the process has ended.
 func (p checkedProcess) Gone() bool {
@@ -180,24 +180,24 @@ func (p checkedProcess) Gone() bool {
 }
 
 // Plan has the plugin plan.
-func (p checkedProcess) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, events plugintest.Events) (plugins.Plan, error) {
+func (p checkedProcess) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, events plugintest.Events) (plugins.Plan, error) {
 	return p.Process.Plan(ctx, request, asker, heard(events))
 }
 
 // Confirm asks whether an action was done.
-func (p checkedProcess) Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, events plugintest.Events) (plugins.Result, error) {
+func (p checkedProcess) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, events plugintest.Events) (plugins.Result, error) {
 	return p.Process.Confirm(ctx, action, asker, heard(events))
 }
 
 // Perform has the plugin do its own action.
-func (p checkedProcess) Perform(ctx context.Context, action plugins.Action, asker observe.Asker, do plugintest.Do, events plugintest.Events) (plugins.Result, error) {
-	return p.Process.Perform(ctx, action, asker, host.Do(do), heard(events))
+func (p checkedProcess) Perform(ctx context.Context, action plugins.Action, asker mq.Asker, do plugintest.Do, events plugintest.Events) (plugins.Result, error) {
+	return p.Process.Perform(ctx, action, asker, pluginhost.Do(do), heard(events))
 }
 
-func heard(events plugintest.Events) host.Events {
+func heard(events plugintest.Events) pluginhost.Events {
 	handler := events.Log
 	if handler == nil {
 		handler = slog.DiscardHandler
 	}
-	return host.Events{Progress: events.Progress, Log: handler}
+	return pluginhost.Events{Progress: events.Progress, Log: handler}
 }

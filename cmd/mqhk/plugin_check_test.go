@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/host"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
@@ -38,15 +38,15 @@ func TestBuiltinsConform(t *testing.T) {
 		tried := 0
 		for _, sample := range []struct {
 			script   string
-			platform observe.Platform
+			platform mq.Platform
 			only     string         // the plugin that it is for; empty: all
 			settings map[string]any // of its config block
 		}{
-			{script: "examples/orders.mqt", platform: observe.IBMi},
-			{script: "examples/qm1.mqt", platform: observe.Multiplatforms},
-			{script: "examples/qsg1.mqt", platform: observe.ZOS},
-			{"plugins/journal/testdata/images.mqt", observe.IBMi, "journal", images},
-			{"plugins/archive/testdata/images.mqt", observe.Multiplatforms, "archive", images},
+			{script: "examples/orders.mqt", platform: mq.IBMi},
+			{script: "examples/qm1.mqt", platform: mq.Multiplatforms},
+			{script: "examples/qsg1.mqt", platform: mq.ZOS},
+			{"plugins/journal/testdata/images.mqt", mq.IBMi, "journal", images},
+			{"plugins/archive/testdata/images.mqt", mq.Multiplatforms, "archive", images},
 		} {
 			if !slices.Contains(plugin.Describe().Platforms, sample.platform) || sample.only != "" && sample.only != name {
 				continue
@@ -86,12 +86,12 @@ type spoilt string
 func (spoilt) Describe() plugins.Description {
 	return plugins.Description{
 		Name: "spoilt", Version: "1.0.0", Doc: "Asks one thing.",
-		Platforms: []observe.Platform{observe.Multiplatforms}, Languages: []observe.Language{observe.MQSC},
+		Platforms: []mq.Platform{mq.Multiplatforms}, Languages: []mq.Language{mq.MQSC},
 	}
 }
 
 func (s spoilt) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
-	_, err := h.Ask(ctx, observe.Question{Language: observe.MQSC, QueueManager: request.Target.Name, Text: "DISPLAY QMSTATUS ALL"})
+	_, err := h.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "DISPLAY QMSTATUS ALL"})
 	plan := plugins.Plan{Objects: []plugins.Object{{Kind: "queue", Name: "A"}, {Kind: "queue", Name: "B"}}}
 	switch s {
 	case "prints":
@@ -143,8 +143,8 @@ func TestSpoiltProcessesFail(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
 			subject := hostSubject{
-				source:   host.Source{Args: []string{"plugin-serve", spoiltPrefix + how}},
-				settings: host.Settings{StopLimit: 2 * plugintest.EndLimit},
+				source:   pluginhost.Source{Args: []string{"plugin-serve", spoiltPrefix + how}},
+				settings: pluginhost.Settings{StopLimit: 2 * plugintest.EndLimit},
 			}
 			verdicts := plugintest.Try(t.Context(), subject, plugintest.Options{Transcript: script, Limit: time.Minute, Only: []string{want.check}})
 			if len(verdicts) != 2 || verdicts[0].State != plugintest.Passed {

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/roster"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 )
 
 func (a *app) pluginLockCommand() *cobra.Command {
-	var l roster.Locking
+	var l registry.Locking
 	cmd := &cobra.Command{
 		Use:   "lock NAME|FILE...",
 		Short: "Allow plugins to be started, by the hash of their files",
@@ -41,13 +41,13 @@ to the entry that the plugin has. Nothing is started.`,
 
 // pluginLock locks one plugin after the other. What goes wrong with one does
 // not keep the others; the exit status is that of the first.
-func (a *app) pluginLock(ctx context.Context, wanted []string, l roster.Locking) error {
+func (a *app) pluginLock(ctx context.Context, wanted []string, l registry.Locking) error {
 	known, err := a.pluginsThere()
 	if err != nil {
 		return err
 	}
 	l.Log = a.log.Handler()
-	changes := make([]roster.Change, 0, len(wanted))
+	changes := make([]registry.Change, 0, len(wanted))
 	var failures []error
 	for _, l.What = range wanted {
 		change, err := known.Lock(ctx, l)
@@ -69,14 +69,14 @@ func (a *app) pluginLock(ctx context.Context, wanted []string, l roster.Locking)
 // notLocked gives what went wrong its exit status.
 func notLocked(what string, err error) error {
 	var (
-		refused  *roster.RefusedError
-		conflict *roster.ConflictError
+		refused  *registry.RefusedError
+		conflict *registry.ConflictError
 	)
 	switch {
-	case errors.As(err, &conflict), errors.Is(err, roster.ErrBusy):
+	case errors.As(err, &conflict), errors.Is(err, registry.ErrBusy):
 		return &exitError{exitFailed, fmt.Errorf("not locked: %w", err)}
-	case errors.Is(err, roster.ErrNoConfiguration),
-		errors.As(err, &refused) && refused.State == roster.Missing:
+	case errors.Is(err, registry.ErrNoConfiguration),
+		errors.As(err, &refused) && refused.State == registry.Missing:
 		return usage("plugin %s: not locked: %w", what, err)
 	default:
 		return pluginFailed(what, fmt.Errorf("not locked: %w", err))
@@ -84,7 +84,7 @@ func notLocked(what string, err error) error {
 }
 
 // lockedText says what was locked.
-func lockedText(changes []roster.Change) string {
+func lockedText(changes []registry.Change) string {
 	var b strings.Builder
 	for _, c := range changes {
 		done := "locked"
@@ -96,7 +96,7 @@ func lockedText(changes []roster.Change) string {
 			fmt.Fprintf(&b, "    the hashes for %s were of another version and are gone: add those of this one with --platform\n", strings.Join(c.Dropped, ", "))
 		}
 		if c.Elsewhere {
-			fmt.Fprintf(&b, "    it is not in the directory of plugins: before it can be started, copy it there as %s\n", roster.FileName(c.Name))
+			fmt.Fprintf(&b, "    it is not in the directory of plugins: before it can be started, copy it there as %s\n", registry.FileName(c.Name))
 		}
 	}
 	return b.String()

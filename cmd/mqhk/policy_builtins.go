@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/mqhk/mqhk/agent/roster"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
@@ -14,7 +14,7 @@ import (
 
 // checkTasks has the plugins look at their tasks, as a run has before anything is
 // asked. The built-in ones need not be started for it.
-func (a *app) checkTasks(ctx context.Context, known *roster.Roster, configuration *policies.Configuration) error {
+func (a *app) checkTasks(ctx context.Context, known *registry.Roster, configuration *policies.Configuration) error {
 	mistakes := checkBuiltins(ctx, configuration)
 	err := a.checkOthers(ctx, known, configuration.Policies)
 	switch {
@@ -51,7 +51,7 @@ func checkBuiltins(ctx context.Context, configuration *policies.Configuration) p
 // complaintsOf has a plugin look at a task for each target it may be done on. What
 // it says of several is said once.
 func complaintsOf(ctx context.Context, checker plugins.Checker, configuration *policies.Configuration, policy policies.Policy, task policies.Task, config schema.Value) policies.Diagnostics {
-	targets := []observe.Target{{}}
+	targets := []mq.Target{{}}
 	if matching := configuration.TargetsOf(task); len(matching) > 0 {
 		targets = targets[:0]
 		for _, target := range matching {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqhk/mqhk/agent/roster"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -15,7 +15,7 @@ import (
 // plugins of others that do them: the plugins are started to tell these. A
 // plugin that is not started, or fails, checks nothing, and the log says so:
 // where policies are written it need not be there.
-func (a *app) checkOthers(ctx context.Context, known *roster.Roster, chosen []policies.Policy) error {
+func (a *app) checkOthers(ctx context.Context, known *registry.Roster, chosen []policies.Policy) error {
 	schemas := make(map[string]*schema.Schema) // nil: it can't be had
 	var mistakes policies.Diagnostics
 	for _, p := range chosen {
@@ -50,7 +50,7 @@ func (a *app) checkOthers(ctx context.Context, known *roster.Roster, chosen []po
 
 // schemaOf starts a plugin of others to learn its schema; nil: it can't be
 // learned.
-func (a *app) schemaOf(ctx context.Context, known *roster.Roster, name string) *schema.Schema {
+func (a *app) schemaOf(ctx context.Context, known *registry.Roster, name string) *schema.Schema {
 	description, _, err := a.described(ctx, known, name)
 	if err != nil {
 		a.log.Warn("the settings of a plugin are not checked", "plugin", name, "err", err)

@@ -4,13 +4,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/mqhk/mqhk/agent/roster"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/policies"
 )
 
 // roster gives the plugins that there are under a configuration.
-func (a *app) roster(configuration *policies.Configuration) *roster.Roster {
-	r := &roster.Roster{Builtins: builtinNames(), Settings: configuration.Plugins}
+func (a *app) roster(configuration *policies.Configuration) *registry.Roster {
+	r := &registry.Roster{Builtins: builtinNames(), Settings: configuration.Plugins}
 	if dir, ok := a.configDir(); ok {
 		r.Config = lockDir(dir)
 	}
@@ -23,7 +23,7 @@ func (a *app) roster(configuration *policies.Configuration) *roster.Roster {
 // pluginsThere gives the plugins that there are. A task may name one that is
 // not locked yet, and what else only checks would find wrong with the
 // configuration is no matter here.
-func (a *app) pluginsThere() (*roster.Roster, error) {
+func (a *app) pluginsThere() (*registry.Roster, error) {
 	var paths []string
 	if dir, ok := a.configDir(); ok {
 		paths = []string{dir}
@@ -49,8 +49,8 @@ func (a *app) configAmong(paths []string) string {
 
 // rosterFor gives the plugins of a configuration directory to files that were
 // read beside it, or as it.
-func (a *app) rosterFor(dir string, configuration *policies.Configuration) *roster.Roster {
-	r := &roster.Roster{Builtins: builtinNames(), Config: dir, Settings: configuration.Plugins}
+func (a *app) rosterFor(dir string, configuration *policies.Configuration) *registry.Roster {
+	r := &registry.Roster{Builtins: builtinNames(), Config: dir, Settings: configuration.Plugins}
 	if r.Settings.At.Line == 0 && dir != "" {
 		if beside, err := policies.Load(policies.Checks{}, dir); err == nil { // a mistake there is not of these files
 			r.Settings = beside.Plugins
@@ -68,7 +68,7 @@ func lockedIn(checks policies.Checks, dir string) (policies.Checks, error) {
 	if dir == "" {
 		return checks, nil
 	}
-	lock, err := roster.ReadLock(dir)
+	lock, err := registry.ReadLock(dir)
 	if err != nil {
 		return checks, &exitError{exitUsage, err}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -162,7 +162,7 @@ func (w *work) warnUnmatched() {
 }
 
 // concerned tells whether any task works on a target.
-func (w *work) concerned(t observe.Target) bool {
+func (w *work) concerned(t mq.Target) bool {
 	for _, p := range w.chosen {
 		for _, task := range p.Tasks {
 			if t.Matches(task.Targets) {

@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -128,10 +128,10 @@ policy "by-hand" {
 		t.Fatal(err)
 	}
 	bound := binds(configuration)
-	if got := bound(observe.Target{Name: "ORDERS", Platform: observe.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Promise.Strategy != recovery.Conservative {
+	if got := bound(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Promise.Strategy != recovery.Conservative {
 		t.Errorf("ORDERS: %+v", got)
 	}
-	if got := bound(observe.Target{Name: "PAY", Platform: observe.IBMi}); len(got) != 0 {
+	if got := bound(mq.Target{Name: "PAY", Platform: mq.IBMi}); len(got) != 0 {
 		t.Errorf("PAY: %+v", got)
 	}
 }

@@ -4,23 +4,23 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/cl"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // segmentOf reads the name of a segment as a person writes it, in capitals or
 // not: on Multiplatforms S0000123.LOG or S0000123, on IBM i RECEIVER or
 // LIBRARY/RECEIVER. What is no such name is refused: it would keep nothing, or
 // everything. An empty text stays one.
-func segmentOf(target observe.Target, text string) (string, error) {
+func segmentOf(target mq.Target, text string) (string, error) {
 	name := strings.ToUpper(strings.TrimSpace(text))
 	if name == "" {
 		return "", nil
 	}
 	switch target.Platform {
-	case observe.Multiplatforms:
+	case mq.Multiplatforms:
 		return extentOf(name)
-	case observe.IBMi:
+	case mq.IBMi:
 		for part := range strings.SplitSeq(name, "/") {
 			if err := cl.CheckName(part); err != nil {
 				return "", fmt.Errorf("%q: %w; write it as RECEIVER or LIBRARY/RECEIVER", text, err)
@@ -36,10 +36,10 @@ func extentOf(name string) (string, error) {
 	if !strings.Contains(name, ".") {
 		name += ".LOG"
 	}
-	switch letter, _, err := observe.ParseExtent(name); {
+	switch letter, _, err := mq.ParseExtent(name); {
 	case err != nil:
 		return "", fmt.Errorf("%w: write it as S0000123.LOG", err)
-	case letter != observe.LogExtent:
+	case letter != mq.LogExtent:
 		return "", fmt.Errorf("%s is kept for reuse and holds no log", name)
 	}
 	return name, nil
@@ -48,10 +48,10 @@ func extentOf(name string) (string, error) {
 // extentsOf reads what is to be restored: names and ranges A..B of extents. On
 // other platforms names stay as they are, in capitals: they may have a time
 // behind them.
-func extentsOf(target observe.Target, segments []string) ([]string, error) {
+func extentsOf(target mq.Target, segments []string) ([]string, error) {
 	var list []string
 	for _, s := range segments {
-		if target.Platform != observe.Multiplatforms {
+		if target.Platform != mq.Multiplatforms {
 			list = append(list, strings.ToUpper(s))
 			continue
 		}

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
 )
 
 // blockFile gives the file of a queue manager's own block in the configuration

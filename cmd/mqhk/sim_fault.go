@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 )
 
@@ -44,10 +44,10 @@ func (s *simulated) faultCommand() *cobra.Command {
 
 // fault is one row of the list of faults.
 type fault struct {
-	Platform observe.Platform `json:"platform"`
-	Name     string           `json:"name"`
-	Args     []string         `json:"args"`
-	Doc      string           `json:"doc"`
+	Platform mq.Platform `json:"platform"`
+	Name     string      `json:"name"`
+	Args     []string    `json:"args"`
+	Doc      string      `json:"doc"`
 }
 
 func (s *simulated) faults() error {

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 )
 
@@ -38,8 +38,8 @@ type maker interface {
 }
 
 // makers gives those of all platforms.
-func (m *made) makers() map[observe.Platform]maker {
-	return map[observe.Platform]maker{observe.IBMi: &m.ibmi, observe.Multiplatforms: &m.multi, observe.ZOS: &m.zos}
+func (m *made) makers() map[mq.Platform]maker {
+	return map[mq.Platform]maker{mq.IBMi: &m.ibmi, mq.Multiplatforms: &m.multi, mq.ZOS: &m.zos}
 }
 
 func (s *simulated) initCommand() *cobra.Command {
@@ -58,13 +58,13 @@ With --platform zos and --members, the name is that of a queue-sharing group.`,
 		Args: cobra.ExactArgs(1),
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&m.platform, "platform", string(observe.IBMi), "`PLATFORM` of the queue manager: ibmi, multiplatforms or zos")
+	flags.StringVar(&m.platform, "platform", string(mq.IBMi), "`PLATFORM` of the queue manager: ibmi, multiplatforms or zos")
 	flags.StringVar(&m.system, "system", "", "`NAME` of the system (default a new one)")
 	flags.BoolVar(&m.configure, "configure", false, "write its connection to the configuration directory too (--config, default ./mqhk.d)")
 	flags.StringVar(&m.zone, "zone", "UTC", "time zone `AREA/CITY` of a new estate")
 	flags.StringVar(&m.start, "start", "2026-01-05T06:00:00", "`TIME` at which the clock of a new estate begins, in its zone")
 	flags.BoolVar(&m.noSync, "no-sync", false, "force nothing to disk in a new estate: for rehearsals only")
-	only := map[observe.Platform][]string{} // flags of one platform
+	only := map[mq.Platform][]string{} // flags of one platform
 	for platform, maker := range m.makers() {
 		own := pflag.NewFlagSet("", pflag.ContinueOnError)
 		maker.flags(own)
@@ -88,7 +88,7 @@ With --platform zos and --members, the name is that of a queue-sharing group.`,
 }
 
 func (s *simulated) init(ctx context.Context, m made) error {
-	maker, known := m.makers()[observe.Platform(m.platform)]
+	maker, known := m.makers()[mq.Platform(m.platform)]
 	if !known {
 		return usage("--platform %q: ibmi, multiplatforms and zos can be simulated", m.platform)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
@@ -46,8 +46,8 @@ func (m *madeMulti) spec(name, system string) (sim.Spec, error) {
 		return nil, usage("--management and --first-extent are of a linear log")
 	}
 	if m.first != "" {
-		kind, number, err := observe.ParseExtent(m.first)
-		if err != nil || kind != observe.LogExtent {
+		kind, number, err := mq.ParseExtent(m.first)
+		if err != nil || kind != mq.LogExtent {
 			return nil, usage("--first-extent %q: write it as S0000000.LOG", m.first)
 		}
 		m.Log.First = number

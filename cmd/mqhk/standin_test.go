@@ -8,17 +8,17 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // machineIn gives the machine of stand-ins that was laid out in a folder.
-func machineIn(folder string) *standin.Host {
-	return &standin.Host{Root: filepath.Join(folder, "var mqm"), Bin: filepath.Join(folder, "opt mqm", "bin")}
+func machineIn(folder string) *fakemq.Host {
+	return &fakemq.Host{Root: filepath.Join(folder, "var mqm"), Bin: filepath.Join(folder, "opt mqm", "bin")}
 }
 
 // connectionTo writes how a queue manager of such a machine is reached.
-func connectionTo(h *standin.Host, name string) string {
+func connectionTo(h *fakemq.Host, name string) string {
 	return fmt.Sprintf("queue_manager %q {\n  platform = \"multiplatforms\"\n  connection \"local\" {\n    bin  = %q\n    data = %q\n  }\n}\n", name, h.Bin, h.Root)
 }
 
@@ -46,14 +46,14 @@ func machine(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Check(err)
 		return n
 	}
-	change := func(f func(*standin.Manager)) { ts.Check(h.Change(args[1], f)) }
+	change := func(f func(*fakemq.Manager)) { ts.Check(h.Change(args[1], f)) }
 	switch args[0] {
 	case "create":
 		if _, err := os.Stat(folder); err != nil {
-			_, err = standin.New(folder)
+			_, err = fakemq.New(folder)
 			ts.Check(err)
 		}
-		_, err := h.Create(standin.Manager{Name: args[1], Management: args[2], First: number(3), Current: number(4), Restart: number(5), Media: number(6), Bytes: 16384})
+		_, err := h.Create(fakemq.Manager{Name: args[1], Management: args[2], First: number(3), Current: number(4), Restart: number(5), Media: number(6), Bytes: 16384})
 		ts.Check(err)
 		ts.Check(os.MkdirAll(ts.MkAbs("mqhk.d"), 0o700))
 		ts.Check(os.WriteFile(ts.MkAbs(filepath.Join("mqhk.d", args[1]+".hcl")), []byte(connectionTo(h, args[1])), 0o600))
@@ -61,15 +61,15 @@ func machine(ts *testscript.TestScript, neg bool, args []string) {
 	case "advance":
 		ts.Check(h.Advance(args[1], number(2)))
 	case "points":
-		change(func(m *standin.Manager) { m.Restart, m.Media = number(2), number(3) })
+		change(func(m *fakemq.Manager) { m.Restart, m.Media = number(2), number(3) })
 	case "end":
-		change(func(m *standin.Manager) { m.Ended = true })
+		change(func(m *fakemq.Manager) { m.Ended = true })
 	case "start":
-		change(func(m *standin.Manager) { m.Ended, m.Status = false, "" })
+		change(func(m *fakemq.Manager) { m.Ended, m.Status = false, "" })
 	case "elsewhere":
-		change(func(m *standin.Manager) { m.Ended, m.Status = true, args[2] })
+		change(func(m *fakemq.Manager) { m.Ended, m.Status = true, args[2] })
 	case "behave":
-		ts.Check(h.Behave(args[1], standin.Behaviour(append(args, "")[2])))
+		ts.Check(h.Behave(args[1], fakemq.Behaviour(append(args, "")[2])))
 	case "swap":
 		a, b := copyIn(ts, args[1]), copyIn(ts, args[2])
 		ts.Check(os.Rename(a, a+".x"))
@@ -82,7 +82,7 @@ func machine(ts *testscript.TestScript, neg bool, args []string) {
 
 // copyIn gives the file of the copy of an extent of QM1 in the folder vault.
 func copyIn(ts *testscript.TestScript, extent string) string {
-	files, err := filepath.Glob(ts.MkAbs(filepath.Join("vault", "QM1.qm", "*"+extent[:len(observe.ExtentName(0))-4]+"*")))
+	files, err := filepath.Glob(ts.MkAbs(filepath.Join("vault", "QM1.qm", "*"+extent[:len(mq.ExtentName(0))-4]+"*")))
 	ts.Check(err)
 	for _, name := range files {
 		if filepath.Ext(name) != ".json" {

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -144,7 +144,7 @@ func (a *app) status(ctx context.Context, s watching) error {
 		}
 		for _, t := range found.targets {
 			one := found
-			one.targets = []observe.Target{t}
+			one.targets = []mq.Target{t}
 			target, err := statusOf(ctx, l, chosen, &one, now)
 			if err != nil {
 				return err

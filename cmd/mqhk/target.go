@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/policies"
@@ -146,7 +147,7 @@ func (w *work) transcript(ctx context.Context) (*transcript.Transcript, error) {
 // for: the record holds all that the host knew.
 type noticing struct {
 	*connect.Recording
-	target observe.Target
+	target mq.Target
 }
 
 // Reader opens the connection and asks.
@@ -155,7 +156,7 @@ func (n noticing) Reader(ctx context.Context) (connect.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	q := observe.Question{Language: observe.Note, QueueManager: n.target.Name, Text: observe.NotesQuestion}
+	q := mq.Question{Language: mq.Note, QueueManager: n.target.Name, Text: observe.NotesQuestion}
 	_, _ = reader.Ask(ctx, q) // what came of it is in the record
 	return reader, nil
 }

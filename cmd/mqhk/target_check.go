@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -112,7 +112,7 @@ func (a *app) check(ctx context.Context, c checking, patterns []string) error {
 
 // checkTarget checks one target over a connection that can only look. It tells
 // too where this machine has its log; empty: elsewhere, or it was not found.
-func checkTarget(ctx context.Context, found reachable, target observe.Target, user string, needs platform.Needs) (checks []platform.Checked, log string, err error) {
+func checkTarget(ctx context.Context, found reachable, target mq.Target, user string, needs platform.Needs) (checks []platform.Checked, log string, err error) {
 	dialer := found.dial[target.Name]
 	if user != "" {
 		dialer = connect.As(dialer, user)
@@ -134,7 +134,7 @@ func checkTarget(ctx context.Context, found reachable, target observe.Target, us
 // names of the stores that they use. Bundled policies are not meant: where the
 // site has written no task for the target, everything is checked, with every
 // store.
-func needsOf(configuration *policies.Configuration, target observe.Target) (platform.Needs, []string, error) {
+func needsOf(configuration *policies.Configuration, target mq.Target) (platform.Needs, []string, error) {
 	var needs platform.Needs
 	var names []string
 	for _, p := range configuration.Policies {

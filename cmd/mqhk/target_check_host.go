@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -27,7 +27,7 @@ var acting = []platform.Use{platform.ForDelete, platform.ForSave, platform.ForIm
 
 // checkHost checks the folders of this machine: that of the ledger, and those
 // of the stores. Nothing is made or written.
-func (a *app) checkHost(ctx context.Context, configuration *policies.Configuration, targets []observe.Target, used []usedStore) ([]platform.Checked, error) {
+func (a *app) checkHost(ctx context.Context, configuration *policies.Configuration, targets []mq.Target, used []usedStore) ([]platform.Checked, error) {
 	dir, err := a.stateDir()
 	if err != nil {
 		return nil, err

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/policies"
@@ -30,7 +30,7 @@ func (s *source) flags(cmd *cobra.Command, transcript string) {
 
 // reachable are targets and how each is reached.
 type reachable struct {
-	targets   []observe.Target
+	targets   []mq.Target
 	dial      map[string]connect.Dialer
 	simulated map[string]bool   // by name: in an estate, whose clock is its own
 	estates   map[string]string // by name: the folder of the estate
@@ -53,7 +53,7 @@ func (r *reachable) reach(name string, by way) {
 // know routes queries about stores, holds, notes and history to host. A
 // transcript that has its own responses to them keeps those, and local holds and
 // notes are added.
-func (r *reachable) know(host observe.Asker) {
+func (r *reachable) know(host mq.Asker) {
 	for name, dialer := range r.dial {
 		if r.says[name] {
 			r.dial[name] = connect.Beside(dialer, host)
@@ -114,7 +114,7 @@ func (a *app) targets(ctx context.Context, configuration *policies.Configuration
 			return found, usage("--target %q matches none of %s", pattern, names(all))
 		}
 		for _, t := range matched {
-			if !slices.ContainsFunc(found.targets, func(o observe.Target) bool { return o.String() == t.String() }) {
+			if !slices.ContainsFunc(found.targets, func(o mq.Target) bool { return o.String() == t.String() }) {
 				found.targets = append(found.targets, t)
 			}
 		}
@@ -124,17 +124,17 @@ func (a *app) targets(ctx context.Context, configuration *policies.Configuration
 
 // matching gives the targets that a pattern platform/name, or a name alone,
 // matches.
-func matching(targets []observe.Target, pattern string) []observe.Target {
-	if !strings.Contains(pattern, "/") || slices.ContainsFunc(targets, func(t observe.Target) bool { return t.Name == pattern }) {
+func matching(targets []mq.Target, pattern string) []mq.Target {
+	if !strings.Contains(pattern, "/") || slices.ContainsFunc(targets, func(t mq.Target) bool { return t.Name == pattern }) {
 		pattern = "*/" + pattern
 	}
 	if _, err := path.Match(pattern, ""); err != nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(targets), func(t observe.Target) bool { return !t.Matches([]string{pattern}) })
+	return slices.DeleteFunc(slices.Clone(targets), func(t mq.Target) bool { return !t.Matches([]string{pattern}) })
 }
 
-func names(targets []observe.Target) string {
+func names(targets []mq.Target) string {
 	if len(targets) == 0 {
 		return "no targets at all"
 	}
@@ -210,7 +210,7 @@ func fromConfiguration(configuration *policies.Configuration, patterns []string)
 			continue // a group whose members have their own
 		}
 		found.targets = append(found.targets, t.Target)
-		selects := func(pattern string) bool { return len(matching([]observe.Target{t.Target}, pattern)) > 0 }
+		selects := func(pattern string) bool { return len(matching([]mq.Target{t.Target}, pattern)) > 0 }
 		if len(patterns) > 0 && !slices.ContainsFunc(patterns, selects) {
 			continue
 		}

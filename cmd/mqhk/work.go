@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -167,8 +167,8 @@ func runID(now time.Time) string {
 // binds gives what the tasks of the configuration that apply on schedule
 // promise a target. None of these runs here, and each binds all the same:
 // nothing goes by one task that another, which deletes there too, is to keep.
-func binds(configuration *policies.Configuration) func(observe.Target) []run.Binding {
-	return func(target observe.Target) []run.Binding {
+func binds(configuration *policies.Configuration) func(mq.Target) []run.Binding {
+	return func(target mq.Target) []run.Binding {
 		var all []run.Binding
 		for _, p := range configuration.Policies {
 			for _, t := range p.Tasks {

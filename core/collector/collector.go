@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Options say what a script is about. They are written into it, so their
@@ -42,8 +42,8 @@ type Options struct {
 
 // ErrUnsupported says that there is no script for a platform yet.
 type ErrUnsupported struct {
-	Platform  observe.Platform
-	Supported []observe.Platform
+	Platform  mq.Platform
+	Supported []mq.Platform
 }
 
 func (e *ErrUnsupported) Error() string {
@@ -55,24 +55,24 @@ func (e *ErrUnsupported) Error() string {
 }
 
 // Supported lists the platforms that [Script] knows.
-func Supported() []observe.Platform {
-	return []observe.Platform{observe.IBMi, observe.Multiplatforms, observe.ZOS}
+func Supported() []mq.Platform {
+	return []mq.Platform{mq.IBMi, mq.Multiplatforms, mq.ZOS}
 }
 
 // Script gives the text of the script for a platform. A platform without one
 // is an [ErrUnsupported]; options that do not fit into a script are an error
 // that names the option.
-func Script(platform observe.Platform, options Options) (string, error) {
+func Script(platform mq.Platform, options Options) (string, error) {
 	var write func(Options) (string, error)
 	var err error
 	switch platform {
-	case observe.IBMi:
+	case mq.IBMi:
 		write = ibmi
 		options, err = options.checked()
-	case observe.Multiplatforms:
+	case mq.Multiplatforms:
 		write = multiplatforms
 		options, err = options.onHost()
-	case observe.ZOS:
+	case mq.ZOS:
 		write = zosJobs
 		options, err = options.onGroup()
 	default:

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -36,7 +36,7 @@ func golden(t *testing.T, name, got string) {
 
 func script(t *testing.T, o Options) string {
 	t.Helper()
-	got, err := Script(observe.IBMi, o)
+	got, err := Script(mq.IBMi, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestOptions(t *testing.T) {
 		"256 letters":           {QueueManager: "A", Output: "/" + strings.Repeat("a", 256)},
 	}
 	for want, o := range bad {
-		if _, err := Script(observe.IBMi, o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Script(mq.IBMi, o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", o, err, want)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"text/template"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // ibmiTemplate is the script around the blocks: a sequence of compound
@@ -17,7 +17,7 @@ var ibmiTemplate string
 
 // answer is one block that the script writes.
 type answer struct {
-	Language observe.Language
+	Language mq.Language
 	Question string // of the transcript, after the queue manager's name
 	About    string // why it is asked, a comment of the script
 	OneRow   bool   // no row at all is an error
@@ -26,7 +26,7 @@ type answer struct {
 
 // Header gives the block's header line without the mark.
 func (a answer) Header(o Options) string {
-	return observe.Question{Language: a.Language, QueueManager: o.QueueManager, Text: a.Question}.String()
+	return mq.Question{Language: a.Language, QueueManager: o.QueueManager, Text: a.Question}.String()
 }
 
 // attempt is one way to ask. The next one is taken when it fails: it needs
@@ -69,7 +69,7 @@ func service(columns []column, from string) attempt {
 func beforeList(o Options) []answer {
 	return []answer{
 		{
-			Language: observe.SQL,
+			Language: mq.SQL,
 			Question: "QSYS2.JOURNAL_INFO",
 			About:    "The journals of the library; a queue manager has one local one.",
 			Attempts: both(journalColumns, "NUMBER_REMOTE_JOURNALS RECEIVER_MAXIMUM_SIZE",
@@ -80,7 +80,7 @@ func beforeList(o Options) []answer {
 		journalMessages(o),
 		userSpace(o),
 		{
-			Language: observe.SQL,
+			Language: mq.SQL,
 			Question: "QSYS2.JOURNAL_RECEIVER_INFO",
 			About:    "Their receivers, and every other one in the library.",
 			Attempts: both(receiverColumns, "RECEIVER_MAXIMUM_SIZE PENDING_TRANSACTIONS REMOTE_JOURNAL_TYPE NUMBER_OF_JOURNAL_ENTRIES",
@@ -93,14 +93,14 @@ func afterList(o Options) []answer {
 	return []answer{
 		userSpace(o),
 		{
-			Language: observe.SQL,
+			Language: mq.SQL,
 			Question: "QSYS2.REMOTE_JOURNAL_INFO",
 			About:    "Remote journals that may not have received everything yet.",
 			Attempts: both(remoteColumns, "ESTIMATED_TIME_BEHIND",
 				"QSYS2.REMOTE_JOURNAL_INFO WHERE SOURCE_JOURNAL_LIBRARY = '"+o.Library+"'"),
 		},
 		{
-			Language: observe.SQL,
+			Language: mq.SQL,
 			Question: "QSYS2.ASP_INFO",
 			About:    "How much room there is.",
 			Attempts: []attempt{service(aspColumns, "QSYS2.ASP_INFO")},
@@ -118,7 +118,7 @@ func both(columns []column, newer, from string) []attempt {
 func userSpace(o Options) answer {
 	from := " FROM TABLE(QSYS2.USER_SPACE(USER_SPACE => 'AMQJRNINF', USER_SPACE_LIBRARY => '" + o.Library + "'))"
 	return answer{
-		Language: observe.UsrSpc,
+		Language: mq.UsrSpc,
 		Question: o.Library + "/AMQJRNINF",
 		About:    "The older of the two recovery points, as MQ publishes it.",
 		OneRow:   true,

@@ -3,7 +3,7 @@ package collector
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // messageColumns are those of the view and, but for the first two, of the
@@ -56,7 +56,7 @@ func journalMessages(o Options) answer {
 		where:   own + " AND M.MESSAGE_QUEUE_LIBRARY = J.MESSAGE_QUEUE_LIBRARY AND M.MESSAGE_QUEUE_NAME = J.MESSAGE_QUEUE",
 	}
 	return answer{
-		Language: observe.SQL,
+		Language: mq.SQL,
 		Question: "QSYS2.MESSAGE_QUEUE_INFO",
 		About:    "The same on the journal's own queue, where it has one.",
 		Attempts: messageAttempts(function, view, unchangedIDs),
@@ -75,7 +75,7 @@ func queueMessages(library, name, ids, about string) answer {
 		where:   fmt.Sprintf("M.MESSAGE_QUEUE_LIBRARY = '%s' AND M.MESSAGE_QUEUE_NAME = '%s'", library, name),
 	}
 	return answer{
-		Language: observe.SQL,
+		Language: mq.SQL,
 		Question: fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", library, name),
 		About:    about,
 		Attempts: messageAttempts(function, view, ids),

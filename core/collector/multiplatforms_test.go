@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/transcript"
 )
@@ -32,20 +32,20 @@ func TestCollectedOnHost(t *testing.T) {
 				t.Errorf("it changed\n%s", diff)
 			}
 			for _, dir := range []string{s.log, filepath.Dir(s.log)} {
-				body, err := s.ask(p, observe.LogDir, dir)
+				body, err := s.ask(p, mq.LogDir, dir)
 				if diff := cmp.Diff(s.listed(dir), lines(t, body)); diff != "" || err != nil {
 					t.Errorf("%v\n%s", err, diff)
 				}
 			}
 			for range 2 {
-				if body, err := s.ask(p, observe.MQSC, "DISPLAY QMSTATUS ALL"); err != nil || !strings.Contains(body, "LOGPATH("+s.log+"/)") {
+				if body, err := s.ask(p, mq.MQSC, "DISPLAY QMSTATUS ALL"); err != nil || !strings.Contains(body, "LOGPATH("+s.log+"/)") {
 					t.Errorf("%v\n%s", err, body)
 				}
 			}
 			for name, path := range map[string]string{"/var/mqm/mqs.ini": filepath.Join(s.root, "mqs.ini"), filepath.Join(s.data, "qm.ini"): filepath.Join(s.data, "qm.ini")} {
 				want, err := os.ReadFile(path)
 				s.must(err)
-				if body, err := s.ask(p, observe.File, name); err != nil || body != strings.ReplaceAll(string(want), "\r", "") {
+				if body, err := s.ask(p, mq.File, name); err != nil || body != strings.ReplaceAll(string(want), "\r", "") {
 					t.Errorf("%v: %q", err, body)
 				}
 			}
@@ -58,7 +58,7 @@ func TestCollectedOnHost(t *testing.T) {
 // facts holds what a plan learns from the transcript against the tree.
 func (s *station) facts(p *transcript.Player) {
 	s.t.Helper()
-	got, err := multi.ReadExtents(s.t.Context(), p, observe.Target{Name: s.manager, Platform: observe.Multiplatforms})
+	got, err := multi.ReadExtents(s.t.Context(), p, mq.Target{Name: s.manager, Platform: mq.Multiplatforms})
 	s.must(err)
 	l := got.Log
 	if l.Directory != s.log || l.Type != multi.Linear || l.Management != multi.Automatic || l.Current != "S0000130.LOG" || l.Restart != "S0000112.LOG" || l.Media != "S0000104.LOG" || l.Size == 0 || l.Owner == "" {
@@ -85,25 +85,25 @@ func (s *station) facts(p *transcript.Player) {
 func (s *station) others(p *transcript.Player) {
 	s.t.Helper()
 	for _, want := range []struct {
-		language   observe.Language
+		language   mq.Language
 		text, says string
 		fails      bool
 	}{
-		{observe.CTL, "dspmq -m " + s.manager + " -o status -x", "STATUS(Running)", false},
-		{observe.CTL, "dspmqinf " + s.manager, "AMQ7272E: no", true},
-		{observe.CTL, "id", "uid=", false},
-		{observe.MQSC, "DISPLAY QMGR QMID", "QMID(" + s.manager, false},
-		{observe.MQSC, "DISPLAY CONN(*) ALL", "CONN(6F4A1568220E0021)", false},
-		{observe.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8147E", false},
-		{observe.MQSC, "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I", true},
-		{observe.Space, s.log, "free ", false},
+		{mq.CTL, "dspmq -m " + s.manager + " -o status -x", "STATUS(Running)", false},
+		{mq.CTL, "dspmqinf " + s.manager, "AMQ7272E: no", true},
+		{mq.CTL, "id", "uid=", false},
+		{mq.MQSC, "DISPLAY QMGR QMID", "QMID(" + s.manager, false},
+		{mq.MQSC, "DISPLAY CONN(*) ALL", "CONN(6F4A1568220E0021)", false},
+		{mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8147E", false},
+		{mq.MQSC, "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I", true},
+		{mq.Space, s.log, "free ", false},
 	} {
 		body, err := s.ask(p, want.language, want.text)
 		if !strings.Contains(body, want.says) || (err != nil) != want.fails {
 			s.t.Errorf("%s %s: %v, %q", want.language, want.text, err, body)
 		}
 	}
-	if _, err := s.ask(p, observe.File, filepath.Join(s.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*observe.NotAnswered)) {
+	if _, err := s.ask(p, mq.File, filepath.Join(s.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*mq.NotAnswered)) {
 		s.t.Errorf("the error log was read although the points were told: %v", err)
 	}
 }
@@ -137,7 +137,7 @@ func TestCollectedWithLessTools(t *testing.T) {
 				s := newStation(t, "QM1")
 				s.path = s.tools(extra...)
 				p := s.collected(shell...)
-				body, err := s.ask(p, observe.LogDir, s.log)
+				body, err := s.ask(p, mq.LogDir, s.log)
 				s.must(err)
 				want, got := s.listed(s.log), lines(t, body)
 				for file, rest := range want {
@@ -181,7 +181,7 @@ func TestCollectedErrorLog(t *testing.T) {
 				}
 				p := s.collected("/bin/sh")
 				for i, name := range names {
-					got, err := s.ask(p, observe.File, filepath.Join(s.data, "errors", name))
+					got, err := s.ask(p, mq.File, filepath.Join(s.data, "errors", name))
 					switch {
 					case i >= len(cases):
 						if err == nil {
@@ -212,11 +212,11 @@ func TestCollectedAnswers(t *testing.T) {
 				// with a longer one before failing.
 				for s.seconds = 1; ; s.seconds *= 3 {
 					p := s.collected(shell...)
-					queues, err := s.ask(p, observe.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
-					_, listErr := s.ask(p, observe.LogDir, s.log)
-					status, hung := s.ask(p, observe.CTL, "dspmq -m QM1 -o status -x")
+					queues, err := s.ask(p, mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
+					_, listErr := s.ask(p, mq.LogDir, s.log)
+					status, hung := s.ask(p, mq.CTL, "dspmq -m QM1 -o status -x")
 					want := fmt.Sprintf("mqhk collector: no answer within %d seconds\nQMNAME(QM1) STATUS(Aktiv)\n", s.seconds)
-					if err == nil && listErr == nil && queues == german && errors.As(hung, new(*observe.Failed)) && strings.HasPrefix(status, want) {
+					if err == nil && listErr == nil && queues == german && errors.As(hung, new(*mq.Failed)) && strings.HasPrefix(status, want) {
 						return
 					}
 					if s.seconds > 20 {
@@ -236,11 +236,11 @@ func TestCollectedWithoutAnswers(t *testing.T) {
 	s.must(os.Chmod(filepath.Join(s.data, "qm.ini"), 0o640))
 	p := s.collected("/bin/sh")
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QMSTATUS LOG"} {
-		if got, err := s.ask(p, observe.MQSC, text); err == nil || !strings.HasPrefix(got, "mqhk collector: no such command\n") {
+		if got, err := s.ask(p, mq.MQSC, text); err == nil || !strings.HasPrefix(got, "mqhk collector: no such command\n") {
 			t.Errorf("%v, %q", err, got)
 		}
 	}
-	if body, err := s.ask(p, observe.LogDir, s.log); err != nil || len(lines(t, body)) != 8 {
+	if body, err := s.ask(p, mq.LogDir, s.log); err != nil || len(lines(t, body)) != 8 {
 		t.Errorf("%v, %s", err, body)
 	}
 	// Then mqs.ini is not there, dspmqinf tells.
@@ -248,7 +248,7 @@ func TestCollectedWithoutAnswers(t *testing.T) {
 	s.must(os.Remove(filepath.Join(s.root, "mqs.ini")))
 	s.command("dspmqinf", "printf 'QueueManager:\\n   Name=QM1\\n   Directory=QM1\\n   Prefix=/var/mqm\\n   DataPath=%s\\n' \""+s.data+"\"\n")
 	p = s.collected("/bin/sh")
-	if got, err := s.ask(p, observe.File, filepath.Join(s.data, "qm.ini")); err != nil {
+	if got, err := s.ask(p, mq.File, filepath.Join(s.data, "qm.ini")); err != nil {
 		t.Errorf("%v, %s", err, got)
 	}
 }
@@ -259,7 +259,7 @@ func TestCollectedNameWithLineEnd(t *testing.T) {
 	s.file(filepath.Join(s.log, "x\n1/2/3/4/5/6/S0000001.LOG"), "")
 	s.file(filepath.Join(s.log, "x\nS0000001.LOG 1"), "")
 	p := s.collected("/bin/sh")
-	if got, err := s.ask(p, observe.LogDir, s.log); err == nil || !strings.Contains(got, "line end") {
+	if got, err := s.ask(p, mq.LogDir, s.log); err == nil || !strings.Contains(got, "line end") {
 		t.Errorf("%v, %q", err, got)
 	}
 }
@@ -297,7 +297,7 @@ func TestCollectedRoom(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newStation(t, "QM1")
 			s.command("df", "printf '%s\\n' 'Filesystem 1024-blocks Used Available Capacity Mounted on' '"+line+"'\n")
-			body, err := s.ask(s.collected("sh"), observe.Space, s.log)
+			body, err := s.ask(s.collected("sh"), mq.Space, s.log)
 			if want := "size 97793294336\nfree 47235854336\n"; err != nil || body != want {
 				t.Errorf("%v: %q, want %q", err, body, want)
 			}

@@ -6,7 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Names that are none, and paths that no line holds, are refused; what a shell
@@ -20,16 +21,16 @@ func TestOptionsOnHost(t *testing.T) {
 		`output "/a\nb"`:  {QueueManager: "Q", Output: "/a\nb"},
 		`data root "mqm"`: {QueueManager: "Q", DataRoot: "mqm"},
 	} {
-		if _, err := Script(observe.Multiplatforms, o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Script(mq.Multiplatforms, o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", o, err, want)
 		}
 	}
-	got, err := Script(observe.Multiplatforms, Options{QueueManager: "A.B/C", Output: "/x/$(id)'\"`y`"})
+	got, err := Script(mq.Multiplatforms, Options{QueueManager: "A.B/C", Output: "/x/$(id)'\"`y`"})
 	if err != nil || !strings.Contains(got, `OUT='/x/$(id)'\''"`+"`y`'") || !strings.Contains(got, "FOLDER='A!B&C'") || !strings.Contains(got, "ROOT=/var/mqm\n") {
 		t.Errorf("%v\n%s", err, got)
 	}
 	for _, o := range []Options{{QueueManager: "ORDERS", MQSC: true}, {QueueManager: "ORDERS", DataRoot: "/var/mqm"}} {
-		if _, err := Script(observe.IBMi, o); err == nil {
+		if _, err := Script(mq.IBMi, o); err == nil {
 			t.Errorf("%+v was taken on IBM i", o)
 		}
 	}
@@ -38,7 +39,7 @@ func TestOptionsOnHost(t *testing.T) {
 // The commands alone are displays, and comments that give the headers of a
 // transcript.
 func TestCommandsAlone(t *testing.T) {
-	got, err := Script(observe.Multiplatforms, Options{QueueManager: "QM1", MQSC: true})
+	got, err := Script(mq.Multiplatforms, Options{QueueManager: "QM1", MQSC: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +50,7 @@ func TestCommandsAlone(t *testing.T) {
 			headers = append(headers, header)
 		} else if !strings.HasPrefix(line, "*") {
 			asked = append(asked, line)
-			if class, _, err := observe.Classify(observe.MQSC, line); err != nil || class != observe.Display {
+			if class, _, err := classify.Classify(mq.MQSC, line); err != nil || class != classify.Display {
 				t.Errorf("%s is %v, %v", line, class, err)
 			}
 		}
@@ -60,7 +61,7 @@ func TestCommandsAlone(t *testing.T) {
 }
 
 func TestHostScriptGolden(t *testing.T) {
-	got, err := Script(observe.Multiplatforms, Options{QueueManager: "QM1", Zone: "Europe/Berlin"})
+	got, err := Script(mq.Multiplatforms, Options{QueueManager: "QM1", Zone: "Europe/Berlin"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
@@ -149,7 +149,7 @@ func shells(t *testing.T) map[string][]string {
 // run runs the script in a shell and gives what it said beside the transcript.
 func (s *station) run(shell ...string) (string, error) {
 	s.t.Helper()
-	script, err := Script(observe.Multiplatforms, Options{QueueManager: s.manager, Output: s.out, DataRoot: s.root})
+	script, err := Script(mq.Multiplatforms, Options{QueueManager: s.manager, Output: s.out, DataRoot: s.root})
 	s.must(err)
 	file := filepath.Join(filepath.Dir(s.bin), "script.sh")
 	s.file(file, script)
@@ -175,17 +175,17 @@ func (s *station) collected(shell ...string) *transcript.Player {
 	got, err := transcript.Open(s.out)
 	s.must(err)
 	targets := got.Targets()
-	if len(targets) != 1 || targets[0].Name != s.manager || targets[0].Platform != observe.Multiplatforms || len(got.Warnings()) > 0 {
+	if len(targets) != 1 || targets[0].Name != s.manager || targets[0].Platform != mq.Multiplatforms || len(got.Warnings()) > 0 {
 		s.t.Fatalf("targets %+v, warnings %q", targets, got.Warnings())
 	}
 	return got.Player()
 }
 
 // ask gives the answer to a question, or what came back of one that failed.
-func (s *station) ask(p *transcript.Player, language observe.Language, text string) (string, error) {
+func (s *station) ask(p *transcript.Player, language mq.Language, text string) (string, error) {
 	s.t.Helper()
-	answer, err := p.Ask(s.t.Context(), observe.Question{Language: language, QueueManager: s.manager, Text: text})
-	var failed *observe.Failed
+	answer, err := p.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: s.manager, Text: text})
+	var failed *mq.Failed
 	if errors.As(err, &failed) {
 		return string(failed.Body), err
 	}

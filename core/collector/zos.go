@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/template"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -45,13 +45,13 @@ type question struct {
 func (q question) Step() string { return fmt.Sprintf("Q%04d", q.Number) }
 
 // asked gives a header: the language, who is asked, and what.
-func asked(language observe.Language, name, text string) string {
-	return strings.TrimSuffix(observe.Question{Language: language, QueueManager: name, Text: text}.String(), ": ")
+func asked(language mq.Language, name, text string) string {
+	return strings.TrimSuffix(mq.Question{Language: language, QueueManager: name, Text: text}.String(), ": ")
 }
 
 // command is a question to the queue managers. CSQUTIL reads it from CMDS.
 func (g Group) command(text, about string) question {
-	return question{Header: asked(observe.MQSC, g.Name, text), About: about, Proc: "ASK", Input: []string{text}, DD: "CMDS"}
+	return question{Header: asked(mq.MQSC, g.Name, text), About: about, Proc: "ASK", Input: []string{text}, DD: "CMDS"}
 }
 
 // everywhere sends a command to all members that are active.
@@ -95,7 +95,7 @@ func (g Group) questions() []question {
 // command is longer than a header holds, which names its verb and object alone.
 func (g Group) applications() question {
 	q := g.command(zos.UserConnections, "Who uses the member that takes the backups of structures.")
-	q.Header = asked(observe.MQSC, g.Name, "DISPLAY CONN")
+	q.Header = asked(mq.MQSC, g.Name, "DISPLAY CONN")
 	q.Input = append(folded([]string{zos.UserConnections}, jclWidth-len(" +")), "  CMDSCOPE("+g.Backup+")")
 	for i := range q.Input[:len(q.Input)-1] {
 		q.Input[i] += " +"
@@ -108,7 +108,7 @@ func (g Group) inventories() []question {
 	var list []question
 	for _, member := range g.Members {
 		if name := g.BSDS[member]; name != "" {
-			list = append(list, question{Header: asked(observe.Job, member, "CSQJU004"), Proc: "MAP", With: ",BSDS=" + name})
+			list = append(list, question{Header: asked(mq.Job, member, "CSQJU004"), Proc: "MAP", With: ",BSDS=" + name})
 		}
 	}
 	return about(list, "The inventory of logs of each member.")
@@ -120,12 +120,12 @@ func (g Group) inventories() []question {
 func (g Group) catalog() []question {
 	var list []question
 	if len(g.DataSets) > 0 {
-		list = append(list, question{Header: asked(observe.IDCAMS, g.Name, "LISTCAT"), Proc: "CAT", Input: listEntries(g.DataSets), DD: "SYSIN"})
+		list = append(list, question{Header: asked(mq.IDCAMS, g.Name, "LISTCAT"), Proc: "CAT", Input: listEntries(g.DataSets), DD: "SYSIN"})
 	}
 	for _, member := range g.Members {
 		for _, prefix := range g.Archives[member] {
 			text := "LISTCAT LEVEL(" + prefix + ") ALL"
-			list = append(list, question{Header: asked(observe.IDCAMS, member, text), Proc: "CAT", Input: []string{" " + text}, DD: "SYSIN"})
+			list = append(list, question{Header: asked(mq.IDCAMS, member, text), Proc: "CAT", Input: []string{" " + text}, DD: "SYSIN"})
 		}
 	}
 	return about(list, "The catalog: shared message data sets, archive logs.")
@@ -135,11 +135,11 @@ func (g Group) catalog() []question {
 func (g Group) saved() []question {
 	var list []question
 	if g.Repository != "" {
-		list = append(list, question{Header: asked(observe.DB2, g.Name, zos.BackupTable), Proc: "COPY", With: ",FROM=" + g.Repository})
+		list = append(list, question{Header: asked(mq.DB2, g.Name, zos.BackupTable), Proc: "COPY", With: ",FROM=" + g.Repository})
 	}
 	for _, member := range g.Members {
 		if name := g.Syslog[member]; name != "" {
-			list = append(list, question{Header: asked(observe.Syslog, member, ""), Proc: "COPY", With: ",FROM=" + name})
+			list = append(list, question{Header: asked(mq.Syslog, member, ""), Proc: "COPY", With: ",FROM=" + name})
 		}
 	}
 	return about(list, "What jobs of the site saved: Db2 rows, logs of the console.")

@@ -13,11 +13,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/mqhk/mqhk/core/bsds"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/collector/jobtest"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -81,7 +82,7 @@ func facts(t *testing.T, script *transcript.Transcript, wanted zos.Wanted) zos.G
 var sameFacts = []cmp.Option{
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }),
 	cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
-	cmp.Comparer(func(a, b observe.Stamp) bool { return a.Equal(b.Time) }),
+	cmp.Comparer(func(a, b mq.Stamp) bool { return a.Equal(b.Time) }),
 	cmp.Comparer(func(a, b time.Time) bool { return a.Equal(b) }),
 	cmpopts.IgnoreFields(bsds.Log{}, "Line"), cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"), cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
 	cmpopts.IgnoreFields(zos.Event{}, "Line"), cmpopts.IgnoreFields(zos.BackupRow{}, "Line"), cmpopts.IgnoreFields(idcams.Listing{}, "Messages"),
@@ -129,12 +130,12 @@ func TestJobFindsNoEntry(t *testing.T) {
 
 // asking keeps the questions that were put.
 type asking struct {
-	observe.Asker
+	mq.Asker
 	questions []string
 }
 
-func (a *asking) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
-	a.questions = append(a.questions, asked(q.Language, q.QueueManager, observe.Fold(q.Text)))
+func (a *asking) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	a.questions = append(a.questions, asked(q.Language, q.QueueManager, classify.Fold(q.Text)))
 	return a.Asker.Ask(ctx, q)
 }
 
@@ -176,7 +177,7 @@ func TestJobAsksForApplications(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := Group{Name: g.Name, Backup: target.Backup}.applications()
-	text := asked(observe.MQSC, g.Name, observe.Fold(strings.ReplaceAll(strings.Join(q.Input, " "), "+", "")))
+	text := asked(mq.MQSC, g.Name, classify.Fold(strings.ReplaceAll(strings.Join(q.Input, " "), "+", "")))
 	if !slices.Contains(a.questions, text) || !strings.HasPrefix(text, q.Header) {
 		t.Errorf("the job asks %s under %s, the reader %q", text, q.Header, a.questions)
 	}

@@ -9,8 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/collector/jobtest"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // sharing is a group with every name that a job takes.
@@ -29,7 +30,7 @@ func sharing() Options {
 
 func jcl(t *testing.T, o Options) string {
 	t.Helper()
-	got, err := Script(observe.ZOS, o)
+	got, err := Script(mq.ZOS, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,11 +79,11 @@ func TestGroupOptions(t *testing.T) {
 		if want == "at most 35 characters" {
 			o.Group.Archives["QMA1"][0] += "X"
 		}
-		if _, err := Script(observe.ZOS, o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Script(mq.ZOS, o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
-	for _, platform := range []observe.Platform{observe.IBMi, observe.Multiplatforms} {
+	for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms} {
 		if _, err := Script(platform, Options{QueueManager: "ORDERS", Group: Group{Name: "QSG1"}}); err == nil {
 			t.Errorf("a group was taken on %s", platform)
 		}
@@ -134,13 +135,13 @@ func TestJobOnlyReads(t *testing.T) {
 		var headers []string
 		for _, q := range o.Group.questions() {
 			headers = append(headers, q.Header)
-			language := map[string]observe.Language{"ASK": observe.MQSC, "CAT": observe.IDCAMS, "MAP": observe.Job, "COPY": observe.DB2}[q.Proc]
+			language := map[string]mq.Language{"ASK": mq.MQSC, "CAT": mq.IDCAMS, "MAP": mq.Job, "COPY": mq.DB2}[q.Proc]
 			text := strings.Join(q.Input, "\n")
 			for part := range strings.SplitSeq(text, ") ALL\n") {
 				if q.Proc == "CAT" && !strings.HasSuffix(part, ") ALL") {
 					part += ") ALL"
 				}
-				if class, _, err := observe.Classify(language, part); class != observe.Display && q.Input != nil {
+				if class, _, err := classify.Classify(language, part); class != classify.Display && q.Input != nil {
 					t.Errorf("%s is %v: %v", q.Header, class, err)
 				}
 			}
@@ -180,7 +181,7 @@ func TestNoNameBreaksOut(t *testing.T) {
 			o.Group.BSDS = with(o.Group.BSDS, member, name.Draw(t, "bsds"))
 			o.Group.Archives = with(o.Group.Archives, member, []string{name.Draw(t, "prefix")})
 		}
-		got, err := Script(observe.ZOS, o)
+		got, err := Script(mq.ZOS, o)
 		if err != nil {
 			return
 		}

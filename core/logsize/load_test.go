@@ -12,9 +12,9 @@ import (
 	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // TestSizeBearsTheLoad: a simulated log of the size that was found is never
@@ -66,7 +66,7 @@ type station struct {
 	load  logsize.Load
 	size  logsize.Size
 	over  logsize.Overhead
-	disk  disk.FS
+	disk  fsys.FS
 	log   *extents.Log
 	w     *wal.Writer
 	unit  wal.LSN // first record of the long unit of work
@@ -75,7 +75,7 @@ type station struct {
 }
 
 func newStation(t *rapid.T, load logsize.Load, size logsize.Size) *station {
-	s := &station{load: load, size: size, over: logsize.OverheadOf(load.Release), disk: disk.NoSync(crashdisk.New())}
+	s := &station{load: load, size: size, over: logsize.OverheadOf(load.Release), disk: fsys.NoSync(crashtest.New())}
 	set := extents.Settings{Kind: extents.Circular, Primary: size.Primary, Secondary: size.Secondary, FilePages: size.FilePages, Limits: load.Limits}
 	if load.Linear {
 		set.Kind, set.Management = extents.Linear, extents.Automatic

@@ -3,6 +3,7 @@ package observe
 import (
 	"strconv"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -20,7 +21,7 @@ type CopyKey struct {
 // KeyOf gives the key of a copy. A time or a number that can't be read is not
 // known.
 func KeyOf(c recovery.Copy) CopyKey {
-	return CopyKey{c.Segment, StampOrZero(c.Opened).UnixOrZero(), StampOrZero(c.Closed).UnixOrZero(), number(c.From), number(c.To), c.Incarnation}
+	return CopyKey{c.Segment, mq.StampOrZero(c.Opened).UnixOrZero(), mq.StampOrZero(c.Closed).UnixOrZero(), number(c.From), number(c.To), c.Incarnation}
 }
 
 // number reads a sequence number of a manifest; 0 where it gives none.

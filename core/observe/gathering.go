@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -17,11 +18,11 @@ import (
 // clock, and what it has noted so far.
 type Gathering struct {
 	Context  context.Context
-	Asker    Asker
-	Target   Target
+	Asker    mq.Asker
+	Target   mq.Target
 	Zone     *time.Location // nil: not known
 	Observed time.Time      // when the pieces were listed; zero: no clock known
-	Now      Stamp          // the same as the system's wall clock shows it
+	Now      mq.Stamp       // the same as the system's wall clock shows it
 
 	Inventory  *recovery.Inventory // of the facts that are gathered
 	Copies     []recovery.Copy
@@ -33,7 +34,7 @@ type Gathering struct {
 }
 
 // NewGathering starts the observation of a target. The caller sets Inventory.
-func NewGathering(ctx context.Context, asker Asker, target Target) Gathering {
+func NewGathering(ctx context.Context, asker mq.Asker, target mq.Target) Gathering {
 	return Gathering{Context: ctx, Asker: asker, Target: target}
 }
 
@@ -43,8 +44,8 @@ func (g *Gathering) AddFinding(code finding.Code, format string, args ...any) {
 }
 
 // Require asks one question that the plan can't do without.
-func (g *Gathering) Require(language Language, text string) ([]byte, bool) {
-	q := Question{Language: language, QueueManager: g.Target.Name, Text: text}
+func (g *Gathering) Require(language mq.Language, text string) ([]byte, bool) {
+	q := mq.Question{Language: language, QueueManager: g.Target.Name, Text: text}
 	answer, err := g.Asker.Ask(g.Context, q)
 	if err != nil {
 		g.AddError(q, err)
@@ -55,7 +56,7 @@ func (g *Gathering) Require(language Language, text string) ([]byte, bool) {
 }
 
 // SetObserved notes when an answer was given.
-func (g *Gathering) SetObserved(answer Answer) {
+func (g *Gathering) SetObserved(answer mq.Answer) {
 	if answer.At.IsZero() {
 		return
 	}
@@ -63,36 +64,36 @@ func (g *Gathering) SetObserved(answer Answer) {
 	if g.Zone != nil {
 		g.Observed = answer.At.In(g.Zone)
 	}
-	g.Now = LocalStamp(g.Observed)
+	g.Now = mq.LocalStamp(g.Observed)
 }
 
 // WallTime gives a moment as the system's wall clock showed it, as far as its
 // zone or its present offset tells.
-func (g *Gathering) WallTime(moment time.Time) Stamp {
-	return LocalStamp(moment.In(g.Observed.Location()))
+func (g *Gathering) WallTime(moment time.Time) mq.Stamp {
+	return mq.LocalStamp(moment.In(g.Observed.Location()))
 }
 
 // Try asks one question that the plan can do without. A system that refuses
 // it is no worse than one that was not asked.
-func (g *Gathering) Try(language Language, text string) ([]byte, bool) {
-	q := Question{Language: language, QueueManager: g.Target.Name, Text: text}
+func (g *Gathering) Try(language mq.Language, text string) ([]byte, bool) {
+	q := mq.Question{Language: language, QueueManager: g.Target.Name, Text: text}
 	answer, err := g.Asker.Ask(g.Context, q)
 	g.RecordUnanswered(q, err)
 	return answer.Body, err == nil
 }
 
 // AddError turns the error of a question into a finding.
-func (g *Gathering) AddError(q Question, err error) {
-	var missing *MissingColumnsError
-	switch failed := new(Failed); {
-	case errors.As(err, new(*NotAnswered)):
+func (g *Gathering) AddError(q mq.Question, err error) {
+	var missing *mq.MissingColumnsError
+	switch failed := new(mq.Failed); {
+	case errors.As(err, new(*mq.NotAnswered)):
 		g.AddFinding(finding.NotAnswered, "nobody answered %s", q)
 	case errors.As(err, &missing):
 		g.AddFinding(finding.ServiceMissing, "%s: %v", q, missing)
-	case q.Language == Store && errors.As(err, &failed):
-		g.AddFinding(finding.StoreUnreadable, "%s", cmp.Or(FirstLine(failed.Body), err.Error())) // the store's fault, not the system's
+	case q.Language == mq.Store && errors.As(err, &failed):
+		g.AddFinding(finding.StoreUnreadable, "%s", cmp.Or(mq.FirstLine(failed.Body), err.Error())) // the store's fault, not the system's
 	case errors.As(err, &failed) && serviceMissing.Match(failed.Body):
-		g.AddFinding(finding.ServiceMissing, "%s: %s", q, FirstLine(failed.Body))
+		g.AddFinding(finding.ServiceMissing, "%s: %s", q, mq.FirstLine(failed.Body))
 	default:
 		g.AddFinding(finding.FactsUnreadable, "%s: %v", q, err)
 	}
@@ -123,10 +124,10 @@ type Unanswered struct {
 
 // RecordUnanswered notes a question of try without an answer: one that failed tells no
 // more than one that nobody answered.
-func (g *Gathering) RecordUnanswered(q Question, err error) {
+func (g *Gathering) RecordUnanswered(q mq.Question, err error) {
 	switch {
 	case err == nil:
-	case errors.As(err, new(*NotAnswered)):
+	case errors.As(err, new(*mq.NotAnswered)):
 		g.Unanswered = append(g.Unanswered, Unanswered{Text: q.Text})
 	default:
 		g.Unanswered = append(g.Unanswered, Unanswered{q.Text, err.Error()})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -38,20 +39,20 @@ type HistoryRow struct {
 
 // HostTable asks the host one of its own questions. No block, or an empty
 // one, is no rows; anything else that can't be read keeps everything.
-func (g *Gathering) HostTable(language Language, text string, columns ...string) *Table {
+func (g *Gathering) HostTable(language mq.Language, text string, columns ...string) *mq.Table {
 	body, ok := g.Require(language, text)
 	if !ok || strings.TrimSpace(string(body)) == "" {
-		return &Table{}
+		return &mq.Table{}
 	}
-	t, err := ReadTable(body)
+	t, err := mq.ReadTable(body)
 	if err == nil {
 		if missing := t.Missing(columns...); len(missing) > 0 {
-			err = &MissingColumnsError{missing}
+			err = &mq.MissingColumnsError{missing}
 		}
 	}
 	if err != nil {
-		g.AddFinding(finding.FactsUnreadable, "%s: %v", Question{language, g.Target.Name, "", text}, err)
-		return &Table{}
+		g.AddFinding(finding.FactsUnreadable, "%s: %v", mq.Question{language, g.Target.Name, "", text}, err)
+		return &mq.Table{}
 	}
 	return t
 }
@@ -72,15 +73,15 @@ type CopyRules struct {
 }
 
 func (g *Gathering) readManifests(rules CopyRules) {
-	t := g.HostTable(Store, ManifestsQuestion, "STORE", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "VERIFIED")
+	t := g.HostTable(mq.Store, ManifestsQuestion, "STORE", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "VERIFIED")
 	for _, row := range t.Rows() {
 		manager := row.Text("QUEUE_MANAGER")
 		if manager != "" && manager != g.Target.Name {
 			continue
 		}
-		size, err := ReadNumber(row, "BYTES")
+		size, err := mq.ReadNumber(row, "BYTES")
 		for _, column := range []string{"OPENED", "CLOSED"} {
-			if _, e := ParseStamp(row.Text(column)); e != nil {
+			if _, e := mq.ParseStamp(row.Text(column)); e != nil {
 				err = e
 			}
 		}
@@ -117,7 +118,7 @@ func (g *Gathering) readManifests(rules CopyRules) {
 }
 
 func (g *Gathering) readHolds() {
-	t := g.HostTable(HoldOn, HoldsQuestion, "ID", "UNTIL", "SEGMENT", "REASON")
+	t := g.HostTable(mq.HoldOn, HoldsQuestion, "ID", "UNTIL", "SEGMENT", "REASON")
 	for _, row := range t.Rows() {
 		h := newHold(row)
 		if text, ok := row.Get("UNTIL"); ok {
@@ -135,7 +136,7 @@ func (g *Gathering) readHolds() {
 
 // newHold reads what is held: a segment, by name or as LIBRARY/NAME in any
 // case, or the whole target.
-func newHold(row Row) HoldRow {
+func newHold(row mq.Row) HoldRow {
 	library, name := strings.ToUpper(row.Text("LIBRARY")), strings.ToUpper(row.Text("SEGMENT"))
 	if before, after, qualified := strings.Cut(name, "/"); qualified {
 		library, name = before, after
@@ -166,7 +167,7 @@ func (g *Gathering) AddHolds() {
 }
 
 func (g *Gathering) readHistory() {
-	t := g.HostTable(History, SegmentsQuestion, "AT", "KIND", "SEGMENT")
+	t := g.HostTable(mq.History, SegmentsQuestion, "AT", "KIND", "SEGMENT")
 	for _, row := range t.Rows() {
 		at, err := ParseMoment(row.Text("AT"))
 		if err != nil {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 func TestParseListing(t *testing.T) {
@@ -57,11 +59,11 @@ func TestPaths(t *testing.T) {
 		`/var/mqm/log/a\b`:            {"/var/mqm/log", `a\b`},
 		"/var/mqm/log/with blank/QM1": {"/var/mqm/log/with blank", "QM1"},
 	} {
-		if parent, name := SplitPath(text); parent != want[0] || name != want[1] {
+		if parent, name := mq.SplitPath(text); parent != want[0] || name != want[1] {
 			t.Errorf("%s: %s, %s", text, parent, name)
 		}
 	}
-	if JoinPath("/a/", "b") != "/a/b" || JoinPath(`C:\a`, "b") != `C:\a\b` || CleanPath("/a//b/./") != "/a/b" || CleanPath(`C:\a\`) != `C:\a` || CleanPath("") != "" {
+	if mq.JoinPath("/a/", "b") != "/a/b" || mq.JoinPath(`C:\a`, "b") != `C:\a\b` || mq.CleanPath("/a//b/./") != "/a/b" || mq.CleanPath(`C:\a\`) != `C:\a` || mq.CleanPath("") != "" {
 		t.Error("paths")
 	}
 }
@@ -96,7 +98,7 @@ func BenchmarkParseListing(b *testing.B) {
 	const n = 100_000
 	var text strings.Builder
 	for i := range n {
-		text.WriteString(ExtentName(i) + " 16785408 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----\n")
+		text.WriteString(mq.ExtentName(i) + " 16785408 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----\n")
 	}
 	body := []byte(text.String())
 	for b.Loop() {

@@ -7,7 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -23,7 +24,7 @@ type Pin struct {
 // ReadPins asks the queue manager which units of work and which queues need the
 // oldest pieces of the log. A queue manager that can't be asked has none to
 // show.
-func ReadPins(ctx context.Context, asker Asker, target Target) []Pin {
+func ReadPins(ctx context.Context, asker mq.Asker, target mq.Target) []Pin {
 	ask := func(text string) []mqsc.Object {
 		objects, err := askObjects(ctx, asker, target, text)
 		if err != nil {
@@ -33,30 +34,30 @@ func ReadPins(ctx context.Context, asker Asker, target Target) []Pin {
 	}
 	var pins []Pin
 	for _, o := range ask("DISPLAY CONN(*) ALL") {
-		if piece := Attribute(o, "UOWLOG"); target.logs(piece) {
+		if piece := Attribute(o, "UOWLOG"); isSegmentName(target, piece) {
 			what := fmt.Sprintf("unit of work of connection %s (%s, started %s %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), Attribute(o, "UOWLOGDA"), Attribute(o, "UOWLOGTI"))
 			pins = append(pins, Pin{Kind: recovery.Restart, Segment: piece, What: what})
 		}
 	}
 	queues := "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH"
-	if target.Platform == Multiplatforms {
+	if target.Platform == mq.Multiplatforms {
 		queues = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL" // asked in this form for their loads too
 	}
 	for _, o := range ask(queues) {
-		if piece := Attribute(o, "MEDIALOG"); target.logs(piece) {
+		if piece := Attribute(o, "MEDIALOG"); isSegmentName(target, piece) {
 			pins = append(pins, pinOf(o, piece))
 		}
 	}
 	return pins
 }
 
-// logs tells whether a name is that of a piece of such a target's log.
-func (t Target) logs(name string) bool {
-	if t.Platform == IBMi {
+// isSegmentName tells whether a name is that of a piece of such a target's log.
+func isSegmentName(t mq.Target, name string) bool {
+	if t.Platform == mq.IBMi {
 		return ReceiverPattern.MatchString(name)
 	}
-	kind, _, err := ParseExtent(name)
-	return err == nil && kind == LogExtent
+	kind, _, err := mq.ParseExtent(name)
+	return err == nil && kind == mq.LogExtent
 }
 
 // pinOf describes a queue of which the last image lies in a piece of the log.

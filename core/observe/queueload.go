@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // QueueLoad is what a local queue holds, as far as the queue manager tells.
@@ -27,7 +28,7 @@ type QueueLoad struct {
 // a depth, a torn answer and one without any queue are errors: half a list is
 // none. What is only told by DISPLAY QLOCAL may be missing; on IBM i it is asked
 // for only where a queue holds something.
-func ReadQueueLoads(ctx context.Context, asker Asker, target Target) ([]QueueLoad, error) {
+func ReadQueueLoads(ctx context.Context, asker mq.Asker, target mq.Target) ([]QueueLoad, error) {
 	status, err := askObjects(ctx, asker, target, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
 	if err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func ReadQueueLoads(ctx context.Context, asker Asker, target Target) ([]QueueLoa
 		return nil, errors.New("DISPLAY QSTATUS shows no queue")
 	}
 	text := "DISPLAY QLOCAL(*) MAXMSGL"
-	if target.Platform == Multiplatforms {
+	if target.Platform == mq.Multiplatforms {
 		text = "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE" // a level before 9.0.2 can't read it, and tells none of them
 	} else if !filled {
 		return loads, nil
@@ -92,8 +93,8 @@ func wholeNumber(o mqsc.Object, name string) (int64, bool) {
 }
 
 // askObjects asks for a display and gives the objects in the answer.
-func askObjects(ctx context.Context, asker Asker, target Target, text string) ([]mqsc.Object, error) {
-	q := Question{Language: MQSC, QueueManager: target.Name, Text: text}
+func askObjects(ctx context.Context, asker mq.Asker, target mq.Target, text string) ([]mqsc.Object, error) {
+	q := mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: text}
 	answer, err := asker.Ask(ctx, q)
 	if err != nil {
 		return nil, err

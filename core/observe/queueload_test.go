@@ -6,21 +6,23 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 const qstatus = "MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
 
-var ibmiTarget = Target{Name: "QM1", Platform: IBMi}
+var ibmiTarget = mq.Target{Name: "QM1", Platform: mq.IBMi}
 
 // responses maps queries to their responses.
 type responses map[string]string
 
-func (r responses) Ask(_ context.Context, q Question) (Answer, error) {
+func (r responses) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	body, ok := r[q.String()]
 	if !ok {
-		return Answer{}, &NotAnswered{q}
+		return mq.Answer{}, &mq.NotAnswered{q}
 	}
-	return Answer{Body: []byte(body)}, nil
+	return mq.Answer{Body: []byte(body)}, nil
 }
 
 func TestReadQueueLoads(t *testing.T) {
@@ -77,7 +79,7 @@ func TestReadQueueLoads(t *testing.T) {
 // anything is on the queues or not.
 func TestReadQueueImages(t *testing.T) {
 	const question = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
-	target := Target{Name: "QM1", Platform: Multiplatforms}
+	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
 	status := "QUEUE(A) CURDEPTH(0) MEDIALOG(S0000001.LOG)\nQUEUE(B) CURDEPTH(0) MEDIALOG( )\nQUEUE(C) CURDEPTH(0)\n"
 	for local, want := range map[string]string{
 		"QUEUE(A) MAXMSGL(1) IMGRCOVQ(QMGR) USAGE(NORMAL)\nQUEUE(B) MAXMSGL(1) IMGRCOVQ(NO) USAGE(XMITQ)\n": "A S0000001.LOG true QMGR, B  true NO, C  false ",

@@ -6,24 +6,29 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
-func selections(text string) []Selection { return Question{Language: History, Text: text}.Selections() }
+func selections(text string) []mq.Selection {
+	return mq.Question{Language: mq.History, Text: text}.Selections()
+}
 
 const everyPick = "samples smds-used:largest smds-extents:before:2026-05-28T00:00:00Z structure-used:all smds-used:of:APPSTR1/QMA1 backup-size:of:APPSTR1/"
 
 func TestSamplesQuestion(t *testing.T) {
-	want := []Selection{
-		{Kind: "smds-used", Pick: PickLargest},
-		{Kind: "smds-extents", Pick: PickBefore, Before: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))},
-		{Kind: "structure-used", Pick: PickAll},
-		{Kind: "smds-used", Pick: PickOf, Library: "APPSTR1", Segment: "QMA1"},
-		{Kind: "backup-size", Pick: PickOf, Library: "APPSTR1"},
+	want := []mq.Selection{
+		{Kind: "smds-used", Pick: mq.PickLargest},
+		{Kind: "smds-extents", Pick: mq.PickBefore, Before: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))},
+		{Kind: "structure-used", Pick: mq.PickAll},
+		{Kind: "smds-used", Pick: mq.PickOf, Library: "APPSTR1", Segment: "QMA1"},
+		{Kind: "backup-size", Pick: mq.PickOf, Library: "APPSTR1"},
 	}
-	if got := SamplesQuestion(want...); got != everyPick {
+	if got := mq.SamplesQuestion(want...); got != everyPick {
 		t.Error(got)
 	}
-	for _, text := range []string{everyPick, strings.ToLower(everyPick), Fold(everyPick)} {
+	for _, text := range []string{everyPick, strings.ToLower(everyPick), classify.Fold(everyPick)} {
 		if diff := cmp.Diff(want, selections(text)); diff != "" {
 			t.Errorf("%s: %s", text, diff)
 		}
@@ -33,7 +38,7 @@ func TestSamplesQuestion(t *testing.T) {
 			t.Errorf("%q is read as %v", text, got)
 		}
 	}
-	if got := (Question{Language: HoldOn, Text: everyPick}).Selections(); got != nil {
+	if got := (mq.Question{Language: mq.HoldOn, Text: everyPick}).Selections(); got != nil {
 		t.Errorf("of holds: %v", got)
 	}
 }
@@ -43,7 +48,7 @@ func FuzzSelections(f *testing.F) {
 	f.Add(everyPick)
 	f.Fuzz(func(t *testing.T, text string) {
 		read := selections(text)
-		if diff := cmp.Diff(read, selections(SamplesQuestion(read...))); diff != "" {
+		if diff := cmp.Diff(read, selections(mq.SamplesQuestion(read...))); diff != "" {
 			t.Error(diff)
 		}
 	})

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // ReadStarted gives the moment in which a queue manager that plainly runs was
@@ -18,19 +19,19 @@ import (
 //
 // A wall clock that goes back shows an hour twice. The earlier moment is
 // given, so that nobody takes for over what may only have begun afterwards.
-func ReadStarted(ctx context.Context, asker Asker, target Target) (time.Time, bool) {
+func ReadStarted(ctx context.Context, asker mq.Asker, target mq.Target) (time.Time, bool) {
 	return readMoment(ctx, asker, target, startQuestion(target), startedIn)
 }
 
 // ReadCreated returns the creation time of a queue manager, taken from its QMID.
 // Time zones are handled as in [ReadStarted].
-func ReadCreated(ctx context.Context, asker Asker, target Target) (time.Time, bool) {
-	q := Question{Language: MQSC, QueueManager: target.Name, Text: QMIDQuestion}
-	return readMoment(ctx, asker, target, q, func(body []byte, name string) Stamp { return CreationTime(ParseQMID(body, name)) })
+func ReadCreated(ctx context.Context, asker mq.Asker, target mq.Target) (time.Time, bool) {
+	q := mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: QMIDQuestion}
+	return readMoment(ctx, asker, target, q, func(body []byte, name string) mq.Stamp { return CreationTime(ParseQMID(body, name)) })
 }
 
 // readMoment sends a query and converts the local time found in the response.
-func readMoment(ctx context.Context, asker Asker, target Target, q Question, in func(body []byte, name string) Stamp) (time.Time, bool) {
+func readMoment(ctx context.Context, asker mq.Asker, target mq.Target, q mq.Question, in func(body []byte, name string) mq.Stamp) (time.Time, bool) {
 	zone, err := time.LoadLocation(target.Zone)
 	if err != nil {
 		return time.Time{}, false
@@ -58,7 +59,7 @@ func readMoment(ctx context.Context, asker Asker, target Target, q Question, in 
 // ReadStart gives when a running queue manager was started as it says it
 // itself, to be compared with what it says at another time; empty where it
 // says nothing.
-func ReadStart(ctx context.Context, asker Asker, target Target) string {
+func ReadStart(ctx context.Context, asker mq.Asker, target mq.Target) string {
 	answer, err := asker.Ask(ctx, startQuestion(target))
 	if err != nil {
 		return ""
@@ -70,26 +71,26 @@ func ReadStart(ctx context.Context, asker Asker, target Target) string {
 	return stamp.String()
 }
 
-func startQuestion(target Target) Question {
-	return Question{Language: MQSC, QueueManager: target.Name, Text: "DISPLAY QMSTATUS ALL"}
+func startQuestion(target mq.Target) mq.Question {
+	return mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY QMSTATUS ALL"}
 }
 
 // startedIn reads the start of a running queue manager; zero when the answer
 // does not show it, or shows two.
-func startedIn(body []byte, name string) Stamp {
+func startedIn(body []byte, name string) mq.Stamp {
 	answer, err := mqsc.ParseAnswer(body)
 	if err != nil || answer.SyntaxError() {
-		return Stamp{}
+		return mq.Stamp{}
 	}
-	var found Stamp
+	var found mq.Stamp
 	for _, o := range answer.Objects {
 		if of, ok := o.Get("QMNAME"); ok && of != name {
 			continue
 		}
 		date, hour := Attribute(o, "STARTDA"), Attribute(o, "STARTTI")
-		stamp, err := ParseStamp(date + " " + hour)
+		stamp, err := mq.ParseStamp(date + " " + hour)
 		if err != nil || Attribute(o, "STATUS") != "RUNNING" || date == "" || hour == "" || !found.IsZero() {
-			return Stamp{}
+			return mq.Stamp{}
 		}
 		found = stamp
 	}
@@ -114,10 +115,10 @@ func ParseQMID(body []byte, queueManager string) string {
 
 // CreationTime returns the local time at the end of a QMID
 // (NAME_2025-04-22_03.01.05), or the zero Stamp.
-func CreationTime(qmid string) Stamp {
+func CreationTime(qmid string) mq.Stamp {
 	parts := strings.Split(qmid, "_")
 	if len(parts) < 3 {
-		return Stamp{}
+		return mq.Stamp{}
 	}
-	return StampOrZero(strings.Join(parts[len(parts)-2:], " "))
+	return mq.StampOrZero(strings.Join(parts[len(parts)-2:], " "))
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // statusOnly answers DISPLAY QMSTATUS and nothing else.
@@ -12,14 +14,14 @@ type statusOnly struct {
 	at   time.Time
 }
 
-func (s statusOnly) Ask(_ context.Context, q Question) (Answer, error) {
+func (s statusOnly) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Text != "DISPLAY QMSTATUS ALL" && q.Text != QMIDQuestion {
-		return Answer{}, &NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
 	if s.body == "" {
-		return Answer{}, &Failed{Question: q, Body: []byte("AMQ8146")}
+		return mq.Answer{}, &mq.Failed{Question: q, Body: []byte("AMQ8146")}
 	}
-	return Answer{Body: []byte(s.body), At: s.at}, nil
+	return mq.Answer{Body: []byte(s.body), At: s.at}, nil
 }
 
 func TestReadStarted(t *testing.T) {
@@ -45,7 +47,7 @@ func TestReadStarted(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			got, ok := ReadStarted(t.Context(), statusOnly{test.body, now}, Target{Name: "QM1", Platform: IBMi, Zone: test.zone})
+			got, ok := ReadStarted(t.Context(), statusOnly{test.body, now}, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: test.zone})
 			if text := got.Format(time.RFC3339); ok != (test.want != "") || ok && text != test.want {
 				t.Errorf("%s, %v; want %q", text, ok, test.want)
 			}
@@ -66,7 +68,7 @@ func TestReadCreated(t *testing.T) {
 		{"not available", "", "Europe/Berlin", ""},
 	}
 	for _, test := range tests {
-		got, ok := ReadCreated(t.Context(), statusOnly{test.body, now}, Target{Name: "QM1", Platform: Multiplatforms, Zone: test.zone})
+		got, ok := ReadCreated(t.Context(), statusOnly{test.body, now}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: test.zone})
 		if text := got.Format(time.RFC3339); ok != (test.want != "") || ok && text != test.want {
 			t.Errorf("%s: %s, %v; want %q", test.name, text, ok, test.want)
 		}

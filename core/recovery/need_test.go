@@ -7,10 +7,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/finding"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/core/finding"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // steps writes a room as "cost:segments/save" for each step, and "!" when the

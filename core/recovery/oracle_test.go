@@ -5,10 +5,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/finding"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/core/finding"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // oracle says the rule once more in the words of the design, without regard

@@ -12,10 +12,10 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // ErrNoEstate says that a folder holds no estate.
@@ -29,7 +29,7 @@ var ErrNoManager = errors.New("the estate has no such queue manager")
 type Estate struct {
 	dir       string
 	lock      *flock.Flock
-	disk      disk.FS
+	disk      fsys.FS
 	looked    bool // it is only looked at: disk refuses to be written
 	zone      *time.Location
 	state     state
@@ -69,7 +69,7 @@ func Create(ctx context.Context, dir string, set Settings) (*Estate, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Estate{dir: dir, lock: lock, disk: disk.At(dir), zone: zone, workloads: map[string]*workload.State{}}
+	e := &Estate{dir: dir, lock: lock, disk: fsys.At(dir), zone: zone, workloads: map[string]*workload.State{}}
 	e.state = state{Format: format, Zone: set.Zone, Now: set.Start.UTC(), Until: set.Start.UTC(), NoSync: set.NoSync}
 	if err := e.fresh(); err != nil {
 		return nil, errors.Join(err, lock.Unlock())
@@ -153,9 +153,9 @@ func open(ctx context.Context, dir string, look bool) (*Estate, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Estate{dir: dir, lock: lock, disk: disk.At(dir), looked: look}
+	e := &Estate{dir: dir, lock: lock, disk: fsys.At(dir), looked: look}
 	if look {
-		e.disk = disk.ReadOnly(e.disk)
+		e.disk = fsys.ReadOnly(e.disk)
 	}
 	if err := e.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the estate in %s: %w", dir, err), lock.Unlock())
@@ -273,16 +273,16 @@ func (e *Estate) Engine(name string) *engine.Engine {
 
 // Ask answers a question to one of the queue managers. It is safe for
 // concurrent use.
-func (e *Estate) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (e *Estate) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	return e.AskAs(ctx, "", q)
 }
 
 // AskAs answers a question of a user; empty: of one who may do everything. What
 // the user may not see is left out, or fails. It is safe for concurrent use.
-func (e *Estate) AskAs(ctx context.Context, user string, q observe.Question) (observe.Answer, error) {
+func (e *Estate) AskAs(ctx context.Context, user string, q mq.Question) (mq.Answer, error) {
 	s, _, err := e.find(q.QueueManager)
 	if err != nil {
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
 	return s.ask(ctx, user, q)
 }

@@ -12,11 +12,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // made gives an estate in Berlin, in March, with ORDERS on it, closed.
@@ -84,14 +84,14 @@ func advance(t *testing.T, e *sim.Estate, by time.Duration) []sim.Worked {
 // What one command does in a day, twenty-four commands do in hours: nothing
 // shows that the simulator's process was another each time.
 func TestTimePassesInOneStepOrInMany(t *testing.T) {
-	questions := []observe.Question{
-		{Language: observe.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"},
-		{Language: observe.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_INFO"},
-		{Language: observe.SQL, QueueManager: "ORDERS", Text: "QSYS2.MESSAGE_QUEUE_INFO"},
-		{Language: observe.UsrSpc, QueueManager: "ORDERS", Text: "QMORDERS/AMQJRNINF"},
-		{Language: observe.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS ALL"},
-		{Language: observe.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH"},
-		{Language: observe.MQSC, QueueManager: "ORDERS", Text: "DISPLAY CONN(*) ALL"},
+	questions := []mq.Question{
+		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"},
+		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_INFO"},
+		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.MESSAGE_QUEUE_INFO"},
+		{Language: mq.UsrSpc, QueueManager: "ORDERS", Text: "QMORDERS/AMQJRNINF"},
+		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS ALL"},
+		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH"},
+		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY CONN(*) ALL"},
 	}
 	var ends [2]map[string]string
 	for i, steps := range []int{1, 24} {
@@ -152,7 +152,7 @@ func TestWhoLooksChangesNothing(t *testing.T) {
 	_, passed := first.Advance(t.Context(), time.Hour, nil)
 	_, commanded := first.CL(t.Context(), "ORDERS", first.Job(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 	for what, err := range map[string]error{"fault": faulted, "time": passed, "command": commanded, "workload": first.SetWorkload("ORDERS", office(t), 1)} {
-		if !errors.Is(err, disk.ErrReadOnly) {
+		if !errors.Is(err, fsys.ErrReadOnly) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -174,9 +174,9 @@ func TestSummerTimeEnds(t *testing.T) {
 			}
 		}
 		b := &bed{t, e}
-		b.shows(observe.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000001'", "2026-10-25-02.20.00.000000")
-		b.shows(observe.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", "2026-10-25-02.10.02.000000")
-		b.shows(observe.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000003'", "2026-10-25-03.00.04.000000")
+		b.shows(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000001'", "2026-10-25-02.20.00.000000")
+		b.shows(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", "2026-10-25-02.10.02.000000")
+		b.shows(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000003'", "2026-10-25-03.00.04.000000")
 	})
 	dir = made(t, qmgr.Spec{}, "2026-10-25 01:30:00")
 	on(t, dir, func(e *sim.Estate) {
@@ -210,7 +210,7 @@ func TestAProcessThatDiesIsAPowerFailure(t *testing.T) {
 	}
 	died.Abandon()
 	var kept struct{ Now, Until time.Time }
-	content, err := disk.ReadAll(disk.At(dir), "estate.json")
+	content, err := fsys.ReadAll(fsys.At(dir), "estate.json")
 	if err == nil {
 		err = json.Unmarshal(content, &kept)
 	}
@@ -239,14 +239,14 @@ func TestFolderThatIsNoEstate(t *testing.T) {
 	if _, err := sim.Open(t.Context(), dir); !errors.Is(err, sim.ErrNoEstate) {
 		t.Error(err)
 	}
-	d := disk.At(dir)
-	if err := disk.Replace(d, "something", []byte("else")); err != nil {
+	d := fsys.At(dir)
+	if err := fsys.Replace(d, "something", []byte("else")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := sim.Create(t.Context(), dir, sim.Settings{Zone: "UTC", Start: time.Unix(0, 0)}); err == nil {
 		t.Error("an estate was made among other files")
 	}
-	if err := disk.Replace(d, "estate.json", []byte("{")); err != nil {
+	if err := fsys.Replace(d, "estate.json", []byte("{")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := sim.Open(t.Context(), dir); err == nil {
@@ -264,7 +264,7 @@ func TestOneThatCannotGoOnHasCrashed(t *testing.T) {
 		}
 	})
 	objects := "systems/SYS1/QIBM/UserData/mqm/qmgrs/ORDERS/objects"
-	if err := disk.Replace(disk.At(dir), objects+"/suspended", []byte("broken")); err != nil {
+	if err := fsys.Replace(fsys.At(dir), objects+"/suspended", []byte("broken")); err != nil {
 		t.Fatal(err)
 	}
 	on(t, dir, func(e *sim.Estate) {
@@ -290,7 +290,7 @@ func TestWhatCannotBeMadeIsNotKept(t *testing.T) {
 				t.Errorf("%+v was made", spec)
 			}
 		}
-		names, err := disk.At(dir).List("systems")
+		names, err := fsys.At(dir).List("systems")
 		if err != nil || len(names) != 1 {
 			t.Errorf("systems %v, %v", names, err)
 		}
@@ -303,8 +303,8 @@ func TestWhatCannotBeMadeIsNotKept(t *testing.T) {
 // An estate that somebody has edited says what is wrong and harms nobody.
 func TestEditedEstate(t *testing.T) {
 	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	d := disk.At(dir)
-	good, err := disk.ReadAll(d, "estate.json")
+	d := fsys.At(dir)
+	good, err := fsys.ReadAll(d, "estate.json")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -313,7 +313,7 @@ func TestEditedEstate(t *testing.T) {
 		"a name that leads out": {`"SYS1"`, `"../x"`}, "jobs": {`"jobs": 0`, `"jobs": -7`}, "a year": {`"now": "2026`, `"now": "2326`},
 	}
 	for what, edit := range edits {
-		if err := disk.Replace(d, "estate.json", []byte(strings.Replace(string(good), edit[0], edit[1], 1))); err != nil {
+		if err := fsys.Replace(d, "estate.json", []byte(strings.Replace(string(good), edit[0], edit[1], 1))); err != nil {
 			t.Fatal(err)
 		}
 		if e, err := sim.Look(t.Context(), dir); err == nil {
@@ -321,11 +321,11 @@ func TestEditedEstate(t *testing.T) {
 			_ = e.Close(t.Context())
 		}
 	}
-	if err := disk.Replace(d, "estate.json", good); err != nil {
+	if err := fsys.Replace(d, "estate.json", good); err != nil {
 		t.Fatal(err)
 	}
 	for _, content := range []string{"null", `{"ORDERS":null}`, "{", `{"ORDERS":{"x":1}}`} {
-		if err := disk.Replace(d, "workloads.json", []byte(content)); err != nil {
+		if err := fsys.Replace(d, "workloads.json", []byte(content)); err != nil {
 			t.Fatal(err)
 		}
 		if e, err := sim.Look(t.Context(), dir); err == nil {
@@ -363,7 +363,7 @@ func TestLimitOfTheASPStays(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	before, err := disk.ReadAll(disk.At(dir), "systems/SYS1/system.json")
+	before, err := fsys.ReadAll(fsys.At(dir), "systems/SYS1/system.json")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -372,7 +372,7 @@ func TestLimitOfTheASPStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.Abandon()
-	after, err := disk.ReadAll(disk.At(dir), "systems/SYS1/system.json")
+	after, err := fsys.ReadAll(fsys.At(dir), "systems/SYS1/system.json")
 	limit := regexp.MustCompile(`"Capacity": ?\d+`)
 	if a, b := limit.Find(before), limit.Find(after); err != nil || a == nil || string(a) != string(b) {
 		t.Errorf("%s, then %s, %v", a, b, err)

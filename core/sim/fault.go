@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // FaultKind is something that goes wrong on purpose.
@@ -42,7 +42,7 @@ type victim struct {
 // when a receiver that is needed was lost, PARTIAL by SAVOBJ and RSTOBJ, a
 // hanging inquiry by DLTJRNRCV, a wrap by the name of the first receiver, summer
 // time by time; on Multiplatforms by rm, cp and mv in the folder of the system.
-func Faults(platform observe.Platform) []FaultKind { return kinds()[platform].faults }
+func Faults(platform mq.Platform) []FaultKind { return kinds()[platform].faults }
 
 // Fault has something go wrong on the system of a queue manager, and says what
 // was done.
@@ -166,7 +166,7 @@ func endUnit(ctx context.Context, v *victim, args []string) (string, error) {
 }
 
 // flipByte changes one byte of a file.
-func flipByte(d disk.FS, name string, offset uint64) error {
+func flipByte(d fsys.FS, name string, offset uint64) error {
 	f, err := d.OpenWrite(name)
 	if err != nil {
 		return err

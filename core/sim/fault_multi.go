@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 func multiFaults() []FaultKind {
@@ -35,7 +35,7 @@ func multiFaults() []FaultKind {
 // multiVictim is what a fault of Multiplatforms happens to.
 type multiVictim struct {
 	host    multiSystem
-	disk    disk.FS // of the machine
+	disk    fsys.FS // of the machine
 	root    string  // the real folder that it stands for
 	manager *qmgr.Manager
 }
@@ -66,7 +66,7 @@ func damageObject(ctx context.Context, v *multiVictim, args []string) (string, e
 // file gives the name on the disk of a file that a person names: an extent, a
 // path in the folder of the machine, or a real one that leads there.
 func (v *multiVictim) file(name string) (string, error) {
-	if _, _, err := observe.ParseExtent(name); err == nil {
+	if _, _, err := mq.ParseExtent(name); err == nil {
 		return v.extent(name), nil
 	}
 	name = filepath.ToSlash(name)
@@ -93,7 +93,7 @@ func loseFile(_ context.Context, v *multiVictim, args []string) (string, error) 
 }
 
 func loseExtent(_ context.Context, v *multiVictim, args []string) (string, error) {
-	if _, _, err := observe.ParseExtent(args[0]); err != nil {
+	if _, _, err := mq.ParseExtent(args[0]); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUsage, err)
 	}
 	return args[0] + " is gone", v.disk.Remove(v.extent(args[0]))

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
@@ -130,7 +130,7 @@ func TestMultiFaults(t *testing.T) {
 			}
 		}}},
 	}
-	for _, k := range sim.Faults(observe.Multiplatforms) {
+	for _, k := range sim.Faults(mq.Multiplatforms) {
 		if len(cases[k.Name]) == 0 {
 			t.Errorf("fault %s has no test", k.Name)
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
@@ -59,9 +59,9 @@ func (b *bed) gives(id, text string) {
 }
 
 // shows asks a question whose answer must hold a text.
-func (b *bed) shows(language observe.Language, question, text string) {
+func (b *bed) shows(language mq.Language, question, text string) {
 	b.Helper()
-	answer, err := b.e.Ask(b.Context(), observe.Question{Language: language, QueueManager: "ORDERS", Text: question})
+	answer, err := b.e.Ask(b.Context(), mq.Question{Language: language, QueueManager: "ORDERS", Text: question})
 	if err != nil || !strings.Contains(string(answer.Body), text) {
 		b.Errorf("%s: %v: %q is not in %s", question, err, text, answer.Body)
 	}
@@ -94,7 +94,7 @@ func TestFaults(t *testing.T) {
 				b.Errorf("%+v", got)
 			}
 			b.gives("", starts)
-			b.shows(observe.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,")
+			b.shows(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,")
 		}}},
 		"damage": {{[]string{"APP.ORDERS"}, func(b *bed) {
 			if got := b.e.Status().Managers[0].Work.Damaged; got != 1 {
@@ -103,7 +103,7 @@ func TestFaults(t *testing.T) {
 			if err := b.put(1); !errors.Is(err, engine.ErrDamaged) {
 				b.Error(err)
 			}
-			b.shows(observe.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS'", "AMQ7472")
+			b.shows(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS'", "AMQ7472")
 		}}},
 		"lose-receiver": {{[]string{"AMQA000000"}, func(b *bed) {
 			if _, err := b.e.Fault(b.Context(), "ORDERS", "damage", "APP.ORDERS"); err != nil {
@@ -142,7 +142,7 @@ func TestFaults(t *testing.T) {
 		"remote": {
 			{[]string{"active", "100"}, func(b *bed) { b.gives("", deleteFirst) }}, // it catches up at once
 			{[]string{"inactive", "100"}, func(b *bed) {
-				b.shows(observe.SQL, "QSYS2.REMOTE_JOURNAL_INFO", "INACTIVE")
+				b.shows(mq.SQL, "QSYS2.REMOTE_JOURNAL_INFO", "INACTIVE")
 				b.gives("CPA705E", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)")
 			}},
 		},
@@ -159,7 +159,7 @@ func TestFaults(t *testing.T) {
 			if got := b.e.Status().Managers[0].Attached; got != "AMQA000001" {
 				b.Errorf("attached is %s", got)
 			}
-			b.shows(observe.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS'", "CPI70E3")
+			b.shows(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS'", "CPI70E3")
 		}}},
 		"sequence": {{[]string{"2147483136"}, func(b *bed) {
 			_ = b.put(1) // the last number may still be free
@@ -193,7 +193,7 @@ func TestFaults(t *testing.T) {
 			}
 		}}},
 		"open-unit": {
-			{[]string{"APP.ORDERS"}, func(b *bed) { b.shows(observe.MQSC, "DISPLAY CONN(*) ALL", "AMQA000001") }},
+			{[]string{"APP.ORDERS"}, func(b *bed) { b.shows(mq.MQSC, "DISPLAY CONN(*) ALL", "AMQA000001") }},
 			{[]string{"APP.ORDERS", "prepared"}, func(b *bed) {
 				b.gives("", ends)
 				b.gives("", starts)
@@ -208,7 +208,7 @@ func TestFaults(t *testing.T) {
 			}
 		}}},
 	}
-	for _, k := range sim.Faults(observe.IBMi) {
+	for _, k := range sim.Faults(mq.IBMi) {
 		if len(cases[k.Name]) == 0 {
 			t.Errorf("fault %s has no test", k.Name)
 		}

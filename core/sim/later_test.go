@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
@@ -26,7 +26,7 @@ func deleteLater(t *testing.T, e *sim.Estate, job *os400.Job, receiver int) {
 // oldest gives the first receiver of the directory.
 func oldest(t *testing.T, e *sim.Estate) string {
 	t.Helper()
-	answer, err := e.Ask(t.Context(), observe.Question{Language: observe.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"})
+	answer, err := e.Ask(t.Context(), mq.Question{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"})
 	must(t, err)
 	rows, err := csv.NewReader(bytes.NewReader(answer.Body)).ReadAll()
 	must(t, err)

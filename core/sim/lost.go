@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // ErrUnreadable says that the estate has a queue manager whose files can't be
@@ -65,8 +65,8 @@ func (e *Estate) showLost(l lostManager) ManagerStatus {
 
 // lostTarget is what a plan is asked about: its questions fail one by one, and the
 // plan says so.
-func (e *Estate) lostTarget(l lostManager) observe.Target {
-	return observe.Target{Name: l.name, Platform: e.platformOf(l.system)}
+func (e *Estate) lostTarget(l lostManager) mq.Target {
+	return mq.Target{Name: l.name, Platform: e.platformOf(l.system)}
 }
 
 // restLost has the applications of the lost queue managers of a system rest.

@@ -12,12 +12,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // linear is a log of small extents, of which a day writes many.
@@ -179,7 +179,7 @@ func TestWhoLooksAtMultiplatformsChangesNothing(t *testing.T) {
 			t.Errorf("%q: %d, %s, %v", argv, ended.Code, ended.Err, err)
 		}
 	}
-	if _, err := e.Fault(t.Context(), "QM1", "lose-extent", "S0000000.LOG"); !errors.Is(err, disk.ErrReadOnly) {
+	if _, err := e.Fault(t.Context(), "QM1", "lose-extent", "S0000000.LOG"); !errors.Is(err, fsys.ErrReadOnly) {
 		t.Errorf("fault: %v", err)
 	}
 	if err := e.Close(t.Context()); err != nil {
@@ -268,10 +268,10 @@ func TestTwoPlatformsInOneEstate(t *testing.T) {
 		}
 	})
 	on(t, dir, func(e *sim.Estate) {
-		want := []observe.Target{
-			{Name: "ORDERS", Platform: observe.IBMi, Library: "QMORDERS", Zone: "Europe/Berlin"},
-			{Name: "QM1", Platform: observe.Multiplatforms, Zone: "Europe/Berlin"},
-			{Name: "QM2", Platform: observe.Multiplatforms, Zone: "Europe/Berlin"},
+		want := []mq.Target{
+			{Name: "ORDERS", Platform: mq.IBMi, Library: "QMORDERS", Zone: "Europe/Berlin"},
+			{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"},
+			{Name: "QM2", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"},
 		}
 		if diff := cmp.Diff(want, e.Targets()); diff != "" {
 			t.Error(diff)

@@ -9,14 +9,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // Nights of housekeeping as a person would do it with what mqhk knows: what the
@@ -180,9 +180,9 @@ func (n *night) contents() map[string][]string {
 // asks answers as a connection does: of what the host knows there is nothing.
 type asks struct{ *sim.Estate }
 
-func (a asks) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (a asks) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
-		return observe.Answer{At: a.Now()}, nil
+		return mq.Answer{At: a.Now()}, nil
 	}
 	return a.Estate.Ask(ctx, q)
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
@@ -33,7 +33,7 @@ type platform interface {
 	// force makes durable what was left to it.
 	force() error
 	// ask answers a question of a user; empty: of who may do everything.
-	ask(ctx context.Context, user string, q observe.Question) (observe.Answer, error)
+	ask(ctx context.Context, user string, q mq.Question) (mq.Answer, error)
 }
 
 // manager is a queue manager as the estate needs it.
@@ -51,7 +51,7 @@ type manager interface {
 	// state gives the word of the platform, and whether the queue manager runs
 	// as one sees it: also one that is suspended.
 	state() (word string, running bool)
-	target() observe.Target
+	target() mq.Target
 	// work shows it to applications, by the clock of its system.
 	work(now func() time.Time) workload.QueueManager
 	// show adds what its status has beside that of every platform.
@@ -67,16 +67,16 @@ type kind struct {
 }
 
 // kinds gives the platforms that can be simulated.
-func kinds() map[observe.Platform]kind {
-	return map[observe.Platform]kind{
-		observe.IBMi:           {openIBMi, ibmiFaults()},
-		observe.Multiplatforms: {openMulti, multiFaults()},
-		observe.ZOS:            {openZOS, zosFaults()},
+func kinds() map[mq.Platform]kind {
+	return map[mq.Platform]kind{
+		mq.IBMi:           {openIBMi, ibmiFaults()},
+		mq.Multiplatforms: {openMulti, multiFaults()},
+		mq.ZOS:            {openZOS, zosFaults()},
 	}
 }
 
 // Platforms gives the platforms that can be simulated.
-func Platforms() []observe.Platform { return slices.Sorted(maps.Keys(kinds())) }
+func Platforms() []mq.Platform { return slices.Sorted(maps.Keys(kinds())) }
 
 // Spec is a queue manager as it is added to an estate: [IBMi], [Multi] or [ZOS].
 type Spec interface {
@@ -84,7 +84,7 @@ type Spec interface {
 	manager() string
 	// on gives the name of the system that it is to be on; empty: a new one.
 	on() string
-	platform() observe.Platform
+	platform() mq.Platform
 	// makeSystem makes a system of a name, whose folder is empty.
 	makeSystem(e *Estate, name string) (*system, error)
 	// create makes the queue manager on a system of its platform, and gives what
@@ -102,7 +102,7 @@ func (e *Estate) openSystem(found systemState) (*system, error) {
 }
 
 // platformOf gives the platform of a system.
-func (e *Estate) platformOf(s *system) observe.Platform {
+func (e *Estate) platformOf(s *system) mq.Platform {
 	for _, known := range e.state.Systems {
 		if known.Name == s.name {
 			return known.Platform

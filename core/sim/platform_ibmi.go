@@ -7,12 +7,12 @@ import (
 	"path"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/ibmi"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // IBMi is an IBM i queue manager as it is added to an estate.
@@ -27,9 +27,9 @@ type IBMi struct {
 
 var _ Spec = IBMi{}
 
-func (i IBMi) manager() string            { return i.Name }
-func (i IBMi) on() string                 { return i.System }
-func (i IBMi) platform() observe.Platform { return observe.IBMi }
+func (i IBMi) manager() string       { return i.Name }
+func (i IBMi) on() string            { return i.System }
+func (i IBMi) platform() mq.Platform { return mq.IBMi }
 
 func (i IBMi) makeSystem(e *Estate, name string) (*system, error) {
 	opts, c := e.ibmiOptions(systemState{Name: name})
@@ -67,7 +67,7 @@ type ibmiSystem struct {
 func (e *Estate) ibmiOptions(s systemState) (os400.Options, *clock) {
 	c := e.clockOf(s)
 	return os400.Options{
-		Disk: disk.Under(e.disk, path.Join(systemsFolder, s.Name)), Now: c.Now,
+		Disk: fsys.Under(e.disk, path.Join(systemsFolder, s.Name)), Now: c.Now,
 		NoSync: e.state.NoSync, Exits: ibmi.ExitPrograms(),
 	}, c
 }
@@ -130,7 +130,7 @@ func (i *ibmiSystem) suspend(ctx context.Context) error { return i.machine.Suspe
 func (i *ibmiSystem) force() error                      { return i.os.Force() }
 
 // ask answers a question of a user profile; empty: of QMQM.
-func (i *ibmiSystem) ask(ctx context.Context, user string, q observe.Question) (observe.Answer, error) {
+func (i *ibmiSystem) ask(ctx context.Context, user string, q mq.Question) (mq.Answer, error) {
 	return i.machine.AskAs(ctx, cmp.Or(user, operator), q)
 }
 
@@ -147,8 +147,8 @@ func (m ibmiManager) state() (string, bool) {
 	return state, state == string(qmgr.Running)
 }
 
-func (m ibmiManager) target() observe.Target {
-	return observe.Target{Name: m.Name(), Platform: observe.IBMi, Library: m.Library()}
+func (m ibmiManager) target() mq.Target {
+	return mq.Target{Name: m.Name(), Platform: mq.IBMi, Library: m.Library()}
 }
 
 func (m ibmiManager) work(now func() time.Time) workload.QueueManager {

@@ -9,13 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Multi is a queue manager of Multiplatforms as it is added to an estate.
@@ -30,9 +30,9 @@ type Multi struct {
 
 var _ Spec = Multi{}
 
-func (m Multi) manager() string            { return m.Name }
-func (m Multi) on() string                 { return m.System }
-func (m Multi) platform() observe.Platform { return observe.Multiplatforms }
+func (m Multi) manager() string       { return m.Name }
+func (m Multi) on() string            { return m.System }
+func (m Multi) platform() mq.Platform { return mq.Multiplatforms }
 
 func (m Multi) makeSystem(e *Estate, name string) (*system, error) {
 	opts, c := e.multiOptions(systemState{Name: name})
@@ -60,7 +60,7 @@ func (m Multi) create(ctx context.Context, s *system, _ bool) (func(context.Cont
 // multiSystem is a machine with an installation of IBM MQ.
 type multiSystem struct {
 	*multi.Host
-	disk disk.FS
+	disk fsys.FS
 }
 
 var _ machine = multiSystem{}
@@ -81,12 +81,12 @@ func (e *Estate) multiOptions(s systemState) (multi.Options, *clock) {
 	if absolute, err := filepath.Abs(root); err == nil {
 		root = absolute
 	}
-	d := disk.AtWith(root, multi.Modes)
+	d := fsys.AtWith(root, multi.Modes)
 	if e.looked {
-		d = disk.ReadOnly(d)
+		d = fsys.ReadOnly(d)
 	}
 	if e.state.NoSync { // not everything below can be told
-		d = disk.NoSync(d)
+		d = fsys.NoSync(d)
 	}
 	return multi.Options{Disk: d, Root: filepath.ToSlash(root), Now: c.Now, NoSync: e.state.NoSync}, c
 }
@@ -100,7 +100,7 @@ func openMulti(e *Estate, found systemState) (*system, error) {
 	return e.multiSystem(found.Name, c, host, opts.Disk), nil
 }
 
-func (e *Estate) multiSystem(name string, c *clock, host *multi.Host, d disk.FS) *system {
+func (e *Estate) multiSystem(name string, c *clock, host *multi.Host, d fsys.FS) *system {
 	host.Taken = e.elsewhere(name)
 	return &system{name: name, clock: c, platform: multiSystem{host, d}}
 }
@@ -121,8 +121,8 @@ func (h multiSystem) force() error                      { return nil }
 
 // ask answers nothing: who asks a queue manager of Multiplatforms runs commands
 // ([Site.Display]) and reads files.
-func (h multiSystem) ask(_ context.Context, _ string, q observe.Question) (observe.Answer, error) {
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+func (h multiSystem) ask(_ context.Context, _ string, q mq.Question) (mq.Answer, error) {
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
 // multiManager is a queue manager of Multiplatforms with its system.
@@ -153,8 +153,8 @@ func (m multiManager) state() (string, bool) {
 	return string(state), state == qmgr.Running
 }
 
-func (m multiManager) target() observe.Target {
-	return observe.Target{Name: m.Name(), Platform: observe.Multiplatforms}
+func (m multiManager) target() mq.Target {
+	return mq.Target{Name: m.Name(), Platform: mq.Multiplatforms}
 }
 
 func (m multiManager) work(now func() time.Time) workload.QueueManager {
@@ -209,11 +209,11 @@ func (h multiSystem) extents(logDir string) (used, reusable int, bytes int64) {
 		return 0, 0, 0 // a log that is gone has none
 	}
 	for _, name := range names {
-		kind, _, err := observe.ParseExtent(name)
+		kind, _, err := mq.ParseExtent(name)
 		if err != nil {
 			continue
 		}
-		if kind == observe.ReuseExtent {
+		if kind == mq.ReuseExtent {
 			reusable++
 		} else {
 			used++
@@ -226,7 +226,7 @@ func (h multiSystem) extents(logDir string) (used, reusable int, bytes int64) {
 }
 
 // sizeOf gives the length of a file.
-func sizeOf(d disk.FS, name string) (int64, error) {
+func sizeOf(d fsys.FS, name string) (int64, error) {
 	f, err := d.Open(name)
 	if err != nil {
 		return 0, err

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 func TestSaveFilesOfAnEstate(t *testing.T) {
@@ -56,7 +56,7 @@ func TestSaveFilesOfAnEstate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := looking.Send(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, disk.ErrReadOnly) {
+	if err := looking.Send(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, fsys.ErrReadOnly) {
 		t.Errorf("one who looks has sent: %v", err)
 	}
 	if err := looking.Close(t.Context()); err != nil {

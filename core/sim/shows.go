@@ -4,8 +4,9 @@ import (
 	"path"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Shows tells whether a control command only shows something, so that
@@ -17,15 +18,15 @@ func Shows(argv []string, stdin []byte) bool {
 	}
 	name := strings.ToLower(path.Base(argv[0]))
 	if name != "runmqsc" {
-		class, _, err := observe.Classify(observe.CTL, name)
-		return err == nil && class == observe.Display
+		class, _, err := classify.Classify(mq.CTL, name)
+		return err == nil && class == classify.Display
 	}
 	for statement, err := range mqsc.Script(stdin) {
 		if err != nil {
 			return false
 		}
-		class, _, err := observe.Classify(observe.MQSC, statement.String())
-		if err != nil || class != observe.Display {
+		class, _, err := classify.Classify(mq.MQSC, statement.String())
+		if err != nil || class != classify.Display {
 			return false
 		}
 	}

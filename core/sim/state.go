@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // The files of an estate's folder.
@@ -42,15 +42,15 @@ type state struct {
 }
 
 type systemState struct {
-	Name     string           `json:"name"`
-	Platform observe.Platform `json:"platform"`
+	Name     string      `json:"name"`
+	Platform mq.Platform `json:"platform"`
 	// Offset is how far somebody has put the system's clock forward, or back.
 	Offset time.Duration `json:"offset_ns,omitempty"`
 }
 
-func loadState(d disk.FS) (state, error) {
+func loadState(d fsys.FS) (state, error) {
 	var s state
-	content, err := disk.ReadAll(d, stateFile)
+	content, err := fsys.ReadAll(d, stateFile)
 	if err != nil {
 		return s, err
 	}
@@ -128,18 +128,18 @@ func (e *Estate) replace(name string, value any) error {
 		return fmt.Errorf("writing %s: %w", name, err)
 	}
 	if e.state.NoSync {
-		return disk.ReplaceNoSync(e.disk, name, append(content, '\n'))
+		return fsys.ReplaceNoSync(e.disk, name, append(content, '\n'))
 	}
-	return disk.Replace(e.disk, name, append(content, '\n'))
+	return fsys.Replace(e.disk, name, append(content, '\n'))
 }
 
 func (e *Estate) saveState() error { return e.replace(stateFile, &e.state) }
 
 // loadWorkloads reads how far applications are, by queue manager. An estate
 // without any has no file.
-func loadWorkloads(d disk.FS) (map[string]*workload.State, error) {
+func loadWorkloads(d fsys.FS) (map[string]*workload.State, error) {
 	all := map[string]*workload.State{}
-	content, err := disk.ReadAll(d, workloadsFile)
+	content, err := fsys.ReadAll(d, workloadsFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return all, nil
 	}

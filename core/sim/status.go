@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/zos"
 )
 
@@ -18,11 +18,11 @@ type Status struct {
 
 // ManagerStatus is a queue manager with its log.
 type ManagerStatus struct {
-	Name     string           `json:"name"`
-	Platform observe.Platform `json:"platform"`
-	System   string           `json:"system"`
-	Clock    time.Time        `json:"clock"` // of the system, with what somebody did to it
-	State    string           `json:"state"`
+	Name     string      `json:"name"`
+	Platform mq.Platform `json:"platform"`
+	System   string      `json:"system"`
+	Clock    time.Time   `json:"clock"` // of the system, with what somebody did to it
+	State    string      `json:"state"`
 	// Problem says why its files can't be read; empty: they can.
 	Problem string `json:"problem,omitempty"`
 	*JournalStatus
@@ -117,8 +117,8 @@ func (e *Estate) show(s *system, m manager) ManagerStatus {
 
 // Targets gives the queue managers as targets of a plan: also those whose files
 // can't be read, behind the others.
-func (e *Estate) Targets() []observe.Target {
-	var all []observe.Target
+func (e *Estate) Targets() []mq.Target {
+	var all []mq.Target
 	for _, s := range e.systems {
 		for _, m := range s.managers() {
 			if isTarget(m) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
@@ -15,7 +15,7 @@ import (
 // when the estate was closed in between. Without one it is QMQM who asks.
 func TestUserOfAnEstate(t *testing.T) {
 	dir := made(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	list := observe.Question{Language: observe.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"}
+	list := mq.Question{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"}
 	shown := func(e *sim.Estate, user string) int {
 		t.Helper()
 		answer, err := e.AskAs(t.Context(), user, list)

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/core/sim/zos"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // ZOS is a queue-sharing group or stand-alone z/OS queue manager to add to an
@@ -25,9 +25,9 @@ type ZOS struct {
 
 var _ Spec = ZOS{}
 
-func (z ZOS) manager() string            { return z.Name }
-func (z ZOS) on() string                 { return z.System }
-func (z ZOS) platform() observe.Platform { return observe.ZOS }
+func (z ZOS) manager() string       { return z.Name }
+func (z ZOS) on() string            { return z.System }
+func (z ZOS) platform() mq.Platform { return mq.ZOS }
 
 func (z ZOS) makeSystem(e *Estate, name string) (*system, error) {
 	for _, member := range z.Members {
@@ -53,9 +53,9 @@ func (z ZOS) create(_ context.Context, s *system, _ bool) (start func(context.Co
 
 func (e *Estate) zosOptions(s systemState) (zos.Options, *clock) {
 	c := e.clockOf(s)
-	d := disk.Under(e.disk, systemsFolder+"/"+s.Name)
+	d := fsys.Under(e.disk, systemsFolder+"/"+s.Name)
 	if e.state.NoSync {
-		d = disk.NoSync(d)
+		d = fsys.NoSync(d)
 	}
 	return zos.Options{Disk: d, Now: c.Now}, c
 }
@@ -90,7 +90,7 @@ func (s *zosSystem) tick(context.Context) error    { return s.group.Tick() }
 func (s *zosSystem) suspend(context.Context) error { return s.group.Suspend() }
 func (s *zosSystem) force() error                  { return nil }
 
-func (s *zosSystem) ask(ctx context.Context, _ string, q observe.Question) (observe.Answer, error) {
+func (s *zosSystem) ask(ctx context.Context, _ string, q mq.Question) (mq.Answer, error) {
 	return s.group.Ask(ctx, q)
 }
 
@@ -105,7 +105,7 @@ func (m zosManager) Suspended() bool              { return m.name == m.group.Spe
 func (m zosManager) Resume(context.Context) error { return m.group.Resume() }
 func (m zosManager) Crash(context.Context) error  { return m.group.Crash(m.name) }
 func (m zosManager) Engine() *engine.Engine       { return nil }
-func (m zosManager) target() observe.Target       { return m.group.Target() }
+func (m zosManager) target() mq.Target            { return m.group.Target() }
 
 func (m zosManager) work(func() time.Time) workload.QueueManager { return m.group.Connect(m.name) }
 
@@ -144,10 +144,10 @@ func (e *Estate) Group(name string) *zos.Group {
 
 // Submit is [zos.Group.Submit] on the group that q names. It takes two seconds
 // of simulated time.
-func (e *Estate) Submit(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (e *Estate) Submit(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	group := e.Group(q.QueueManager)
 	if group == nil {
-		return observe.Answer{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, q.QueueManager)
+		return mq.Answer{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, q.QueueManager)
 	}
 	answer, err := group.Submit(q)
 	if err != nil {

@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // rewritten anonymises one line of an MQSC answer.
 func rewritten(t *testing.T, line string) string {
 	t.Helper()
-	got := anonymised(t, &Transcript{entries: []entry{&block{language: observe.MQSC, manager: "ORDERS", text: "DISPLAY QMGR", body: []byte(line + "\n")}}})
+	got := anonymised(t, &Transcript{entries: []entry{&block{language: mq.MQSC, manager: "ORDERS", text: "DISPLAY QMGR", body: []byte(line + "\n")}}})
 	return strings.TrimSuffix(string(got.entries[0].(*block).body), "\n")
 }
 
@@ -87,7 +87,7 @@ func TestCells(t *testing.T) {
 	}
 	for _, test := range tests {
 		got := anonymised(t, &Transcript{entries: []entry{
-			&block{language: observe.SQL, manager: "ORDERS", text: "QSYS2.ASP_INFO", body: []byte(test.column + "\n" + test.cell + "\n")},
+			&block{language: mq.SQL, manager: "ORDERS", text: "QSYS2.ASP_INFO", body: []byte(test.column + "\n" + test.cell + "\n")},
 		}})
 		want := test.column + "\n" + test.cell + "\n"
 		body := string(got.entries[0].(*block).body)

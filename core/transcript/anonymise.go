@@ -6,7 +6,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Anonymise gives a transcript in which the names of hosts, users, queue
@@ -89,15 +90,15 @@ func (s *scrubber) block(b *block) (*block, error) {
 	switch {
 	case b.failed:
 		out.body, err = s.lines(b.body, func(line string) string { return s.words(line, strict) })
-	case b.language == observe.SQL, b.language == observe.DB2, b.language.OfHost():
+	case b.language == mq.SQL, b.language == mq.DB2, b.language.OfHost():
 		out.body, err = s.table(b.body)
-	case b.language == observe.UsrSpc:
+	case b.language == mq.UsrSpc:
 		out.body, err = s.space(b.body)
-	case b.language == observe.LogDir:
+	case b.language == mq.LogDir:
 		out.body, err = s.lines(b.body, s.directoryLine)
-	case b.language == observe.CTL && observe.Fold(b.text) == "ID":
+	case b.language == mq.CTL && classify.Fold(b.text) == "ID":
 		out.body, err = s.lines(b.body, s.identity)
-	case b.language == observe.IDCAMS:
+	case b.language == mq.IDCAMS:
 		out.body, err = s.lines(b.body, s.listcat)
 	case s.lexicon.zos:
 		out.body, err = s.lines(b.body, s.zosLine)

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -34,7 +34,7 @@ func anonymised(t interface{ Fatal(...any) }, transcript *Transcript) *Transcrip
 }
 
 // answer gives the body of the first block of a language whose text begins so.
-func answerTo(t *testing.T, transcript *Transcript, language observe.Language, begins string) *block {
+func answerTo(t *testing.T, transcript *Transcript, language mq.Language, begins string) *block {
 	t.Helper()
 	for _, e := range transcript.entries {
 		if b, ok := e.(*block); ok && b.language == language && strings.HasPrefix(b.text, begins) {
@@ -92,7 +92,7 @@ func TestAnonymisedFactsAgree(t *testing.T) {
 		t.Errorf("target %+v", target)
 	}
 	for _, name := range []string{"QSYS2.JOURNAL_INFO", "QSYS2.JOURNAL_RECEIVER_INFO"} {
-		b := answerTo(t, got, observe.SQL, name)
+		b := answerTo(t, got, mq.SQL, name)
 		rows, err := csv.NewReader(bytes.NewReader(b.body)).ReadAll()
 		if err != nil {
 			t.Fatal(err)
@@ -105,11 +105,11 @@ func TestAnonymisedFactsAgree(t *testing.T) {
 			}
 		}
 	}
-	space := answerTo(t, got, observe.UsrSpc, target.Library+"/AMQJRNINF")
+	space := answerTo(t, got, mq.UsrSpc, target.Library+"/AMQJRNINF")
 	if want := "AMQA000008" + target.Library + "  20260527140535123\n"; string(space.body) != want {
 		t.Errorf("user space %q, want %q", space.body, want)
 	}
-	tokens := answerTo(t, got, observe.SQL, "QSYS2.MESSAGE_QUEUE_INFO")
+	tokens := answerTo(t, got, mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO")
 	if !strings.Contains(string(tokens.body), "AMQA000008"+target.Library+"  20260527140535,") {
 		t.Errorf("substitution data does not name the library at its width:\n%s", tokens.body)
 	}
@@ -127,11 +127,11 @@ func TestAnonymiseEBCDICUserSpace(t *testing.T) {
 	for _, name := range []string{"AMQA000008", "**********"} {
 		raw := append(toBytesEBCDIC(name+"QMORDERS  20260527140535123"), 1, 2, 3)
 		transcript := &Transcript{entries: []entry{
-			&target{name: "ORDERS", platform: observe.IBMi},
-			&block{language: observe.UsrSpc, manager: "ORDERS", text: "QMORDERS/AMQJRNINF", body: raw},
+			&target{name: "ORDERS", platform: mq.IBMi},
+			&block{language: mq.UsrSpc, manager: "ORDERS", text: "QMORDERS/AMQJRNINF", body: raw},
 		}}
 		got := anonymised(t, transcript)
-		body := answerTo(t, got, observe.UsrSpc, "QM").body
+		body := answerTo(t, got, mq.UsrSpc, "QM").body
 		target := got.Targets()[0]
 		want := append(toBytesEBCDIC(name+target.Library+"  20260527140535123"), 0, 0, 0)
 		if target.Library == "QMORDERS" || !bytes.Equal(body, want) {
@@ -207,11 +207,11 @@ AMQ7467I: The oldest log file required to start queue manager QM1 is S0000112.LO
 
 func TestAnonymiseRefusesWhatItCannotRead(t *testing.T) {
 	for name, b := range map[string]*block{
-		"packed file":      {language: observe.File, manager: "Q", text: "x", body: []byte("PK\x03\x04\x00QMORDERS")},
-		"EBCDIC file":      {language: observe.File, manager: "Q", text: "x", body: toBytesEBCDIC("QMORDERS AMQAJRN")},
-		"broken table":     {language: observe.SQL, manager: "Q", text: "QSYS2.ASP_INFO", body: []byte("A\n\"b\n")},
-		"short user space": {language: observe.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: []byte("AMQA000008QMORDERS")},
-		"odd library":      {language: observe.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: append([]byte("AMQA000008"), make([]byte, 27)...)},
+		"packed file":      {language: mq.File, manager: "Q", text: "x", body: []byte("PK\x03\x04\x00QMORDERS")},
+		"EBCDIC file":      {language: mq.File, manager: "Q", text: "x", body: toBytesEBCDIC("QMORDERS AMQAJRN")},
+		"broken table":     {language: mq.SQL, manager: "Q", text: "QSYS2.ASP_INFO", body: []byte("A\n\"b\n")},
+		"short user space": {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: []byte("AMQA000008QMORDERS")},
+		"odd library":      {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: append([]byte("AMQA000008"), make([]byte, 27)...)},
 	} {
 		if _, err := Anonymise(&Transcript{entries: []entry{b}}, []byte("k")); err == nil || !strings.Contains(err.Error(), b.text) {
 			t.Errorf("%s: %v", name, err)
@@ -229,7 +229,7 @@ func TestPseudonyms(t *testing.T) {
 		names := rapid.SliceOfNDistinct(rapid.StringMatching(`[A-Z][A-Z0-9._]{1,9}`), 1, 30, rapid.ID).Draw(t, "names")
 		transcript := &Transcript{}
 		for _, name := range names {
-			transcript.entries = append(transcript.entries, &target{name: name, platform: observe.IBMi})
+			transcript.entries = append(transcript.entries, &target{name: name, platform: mq.IBMi})
 		}
 		got := anonymised(t, transcript).Targets()
 		known, used := map[string]bool{}, map[string]bool{}
@@ -277,9 +277,9 @@ func FuzzAnonymise(f *testing.F) {
 	f.Add("A,JOURNAL_LIBRARY,MESSAGE_TEXT\n1,QMORDERS,\"receiver AMQA000008QMORDERS  2026\"\n")
 	f.Add("QMNAME(ORDERS) CONNAME('a(1)',b) DESCR('x') {\"host\":\"y\"} /var/ORDERS 'q'\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, language := range []observe.Language{observe.SQL, observe.MQSC, observe.LogDir, observe.UsrSpc, observe.HoldOn} {
+		for _, language := range []mq.Language{mq.SQL, mq.MQSC, mq.LogDir, mq.UsrSpc, mq.HoldOn} {
 			got, err := Anonymise(&Transcript{entries: []entry{
-				&target{name: "ORDERS", platform: observe.IBMi},
+				&target{name: "ORDERS", platform: mq.IBMi},
 				&block{language: language, manager: "ORDERS", text: text, body: []byte(text)},
 			}}, []byte("k"))
 			if err == nil && bytes.Count(got.entries[1].(*block).body, []byte("\n")) > strings.Count(text, "\n")+1 {

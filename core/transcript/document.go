@@ -4,7 +4,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 var (
@@ -167,11 +168,11 @@ func (s *scrubber) path(path string) string {
 // question rewrites the text of a question as its language writes names.
 func (s *scrubber) question(b *block) string {
 	switch b.language {
-	case observe.SQL, observe.DB2:
+	case mq.SQL, mq.DB2:
 		return s.service(b.language, b.text)
-	case observe.UsrSpc:
+	case mq.UsrSpc:
 		return innerPart.ReplaceAllStringFunc(b.text, s.name)
-	case observe.LogDir, observe.File, observe.Space:
+	case mq.LogDir, mq.File, mq.Space:
 		return s.path(b.text)
 	}
 	if b.language.OfHost() {
@@ -180,10 +181,10 @@ func (s *scrubber) question(b *block) string {
 		}
 		return s.words(b.text, strict)
 	}
-	if b.language == observe.CTL {
+	if b.language == mq.CTL {
 		return s.control(b.text)
 	}
-	if b.language == observe.MVS {
+	if b.language == mq.MVS {
 		return s.facility(b.text)
 	}
 	verb, rest := cutWord(b.text)
@@ -192,8 +193,8 @@ func (s *scrubber) question(b *block) string {
 
 // service rewrites the name of an SQL service with its conditions. Services
 // are IBM's; in any other text known names are replaced.
-func (s *scrubber) service(language observe.Language, text string) string {
-	if _, _, err := observe.Classify(language, text); err != nil {
+func (s *scrubber) service(language mq.Language, text string) string {
+	if _, _, err := classify.Classify(language, text); err != nil {
 		text = s.words(text, lenient)
 	}
 	return condition.ReplaceAllStringFunc(text, func(c string) string {

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // mark begins every header line.
@@ -71,7 +71,7 @@ func cutWord(line string) (word, rest string) {
 
 // parseBlock reads "QM: text [= NAME] [BASE64]" after the language.
 func parseBlock(language, rest string, failed bool) (header, error) {
-	b := &block{language: observe.Language(language), failed: failed}
+	b := &block{language: mq.Language(language), failed: failed}
 	if !b.language.Known() {
 		return header{}, fmt.Errorf("%q is neither a language nor a directive", language)
 	}
@@ -102,8 +102,8 @@ func parseBlock(language, rest string, failed bool) (header, error) {
 
 // answersAll tells whether a header of the language may leave out the
 // question: what the host answers, and messages nobody asked for.
-func answersAll(language observe.Language) bool {
-	return language.OfHost() || language == observe.Syslog
+func answersAll(language mq.Language) bool {
+	return language.OfHost() || language == mq.Syslog
 }
 
 // managerName checks the name of a queue manager or of a sharing group.
@@ -186,11 +186,11 @@ func fixed(at time.Time) time.Time {
 }
 
 func parseTarget(word, name, platform string) (entry, error) {
-	p, err := observe.ParsePlatform(platform)
+	p, err := mq.ParsePlatform(platform)
 	if err != nil {
 		return nil, err
 	}
-	if word == "QSG" && p != observe.ZOS {
+	if word == "QSG" && p != mq.ZOS {
 		return nil, fmt.Errorf("a queue-sharing group is on zos, not on %s", p)
 	}
 	return &target{name: name, platform: p, group: word == "QSG"}, managerName(name)

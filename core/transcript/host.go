@@ -6,27 +6,29 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
 // hostQuestions are the only questions of the languages that the host itself
 // answers.
-var hostQuestions = map[observe.Language]string{
-	observe.Store:   observe.ManifestsQuestion,
-	observe.HoldOn:  observe.HoldsQuestion,
-	observe.Note:    observe.NotesQuestion,
-	observe.History: observe.SegmentsQuestion,
+var hostQuestions = map[mq.Language]string{
+	mq.Store:   observe.ManifestsQuestion,
+	mq.HoldOn:  observe.HoldsQuestion,
+	mq.Note:    observe.NotesQuestion,
+	mq.History: observe.SegmentsQuestion,
 }
 
 // asksHost tells whether a block of a language of the host answers the one
 // question that is asked in it: it names that question, or none.
 func (b *block) asksHost() bool {
-	return b.text == "" || observe.Fold(b.text) == observe.Fold(hostQuestions[b.language])
+	return b.text == "" || classify.Fold(b.text) == classify.Fold(hostQuestions[b.language])
 }
 
 // whole gives the question whose block answers another: a transcript has one HISTORY of
 // a target, whichever parts of it are asked for.
-func whole(q observe.Question) observe.Question {
+func whole(q mq.Question) mq.Question {
 	if len(q.Selections()) > 0 {
 		q.Text = observe.SegmentsQuestion
 	}
@@ -36,15 +38,15 @@ func whole(q observe.Question) observe.Question {
 // wholeKinds widens a question for parts of HISTORY to all samples of their kinds. A plan
 // on a record may choose other series than the one that made it: by another policy, or
 // where pseudonyms have changed their order.
-func wholeKinds(q observe.Question) observe.Question {
-	var kinds []observe.Selection
+func wholeKinds(q mq.Question) mq.Question {
+	var kinds []mq.Selection
 	for _, part := range q.Selections() {
-		if all := (observe.Selection{Kind: part.Kind, Pick: observe.PickAll}); !slices.Contains(kinds, all) {
+		if all := (mq.Selection{Kind: part.Kind, Pick: mq.PickAll}); !slices.Contains(kinds, all) {
 			kinds = append(kinds, all)
 		}
 	}
 	if len(kinds) > 0 {
-		q.Text = observe.SamplesQuestion(kinds...)
+		q.Text = mq.SamplesQuestion(kinds...)
 	}
 	return q
 }
@@ -86,7 +88,7 @@ func (t *Transcript) SaysHost() bool {
 // QMGR, QSG and MEMBER lines.
 func hostMistake(entries []entry, declared []string) (at int, wrong string) {
 	type kind struct {
-		language observe.Language
+		language mq.Language
 		manager  string
 	}
 	first := map[kind]*block{}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // TestHostBlocksAreAskedFor: a hold that nobody would ask for is an error,
@@ -60,7 +60,7 @@ func TestHostBlocksAreAskedFor(t *testing.T) {
 
 // TestHostMistakesAreNotWritten: what would not be read is not written.
 func TestHostMistakesAreNotWritten(t *testing.T) {
-	transcript := &Transcript{entries: []entry{&block{language: observe.HoldOn, manager: "ORDERS", text: "holds"}}}
+	transcript := &Transcript{entries: []entry{&block{language: mq.HoldOn, manager: "ORDERS", text: "holds"}}}
 	var out strings.Builder
 	if n, err := transcript.WriteTo(&out); err == nil || n != 0 || !strings.Contains(err.Error(), "HOLD of ORDERS") {
 		t.Errorf("%v, wrote %q", err, out.String())
@@ -70,11 +70,11 @@ func TestHostMistakesAreNotWritten(t *testing.T) {
 // TestRecorderKeepsOneAnswerOfTheHost: two that differ could not be read back.
 // A failure counts more than an answer, the later more than the earlier.
 func TestRecorderKeepsOneAnswerOfTheHost(t *testing.T) {
-	q := observe.Question{Language: observe.HoldOn, QueueManager: "QM1", Text: "holds"}
-	other := observe.Question{Language: observe.HoldOn, QueueManager: "QM1", Text: "others"}
+	q := mq.Question{Language: mq.HoldOn, QueueManager: "QM1", Text: "holds"}
+	other := mq.Question{Language: mq.HoldOn, QueueManager: "QM1", Text: "others"}
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	said := func(text string) reply { return reply{q: q, body: []byte(text), at: at} }
-	failed := reply{q: q, err: &observe.Failed{Question: q, Body: []byte("gone\n")}}
+	failed := reply{q: q, err: &mq.Failed{Question: q, Body: []byte("gone\n")}}
 	for name, test := range map[string]struct {
 		replies []reply
 		want    []string
@@ -85,7 +85,7 @@ func TestRecorderKeepsOneAnswerOfTheHost(t *testing.T) {
 		"empty stranger": {[]reply{{q: other}, said("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := NewRecorder(&script{replies: test.replies}, []observe.Target{{Name: "QM1", Platform: observe.IBMi}})
+			r := NewRecorder(&script{replies: test.replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi}})
 			for _, reply := range test.replies {
 				_, _ = r.Ask(t.Context(), reply.q)
 			}

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // embeddings put a secret into free text; %s is the secret.

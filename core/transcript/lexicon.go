@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // lexicon holds the names of one transcript and their pseudonyms. Names are
@@ -126,7 +126,7 @@ func (t *Transcript) managers() map[string]bool {
 	for _, e := range t.entries {
 		switch e := e.(type) {
 		case *target:
-			note(e.name, e.platform == observe.IBMi)
+			note(e.name, e.platform == mq.IBMi)
 		case *member:
 			note(e.manager, false)
 			note(e.group, false)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // read parses a transcript whose bodies may stand in the given files.
@@ -27,9 +27,9 @@ func read(text string, files map[string]string) (*Transcript, error) {
 	})
 }
 
-func ask(t *testing.T, p *Player, language observe.Language, manager, text string) string {
+func ask(t *testing.T, p *Player, language mq.Language, manager, text string) string {
 	t.Helper()
-	got, err := p.Ask(context.Background(), observe.Question{Language: language, QueueManager: manager, Text: text})
+	got, err := p.Ask(context.Background(), mq.Question{Language: language, QueueManager: manager, Text: text})
 	if err != nil {
 		t.Fatalf("%s %s: %s: %v", language, manager, text, err)
 	}
@@ -73,7 +73,7 @@ func TestGrammar(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if body := ask(t, got.Player(), observe.File, "QM1", "/etc/x"); body != test.want {
+			if body := ask(t, got.Player(), mq.File, "QM1", "/etc/x"); body != test.want {
 				t.Errorf("body %q, want %q", body, test.want)
 			}
 		})
@@ -163,7 +163,7 @@ func TestOpenReadsBesideAndNowhereElse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if body := ask(t, got.Player(), observe.File, "Q", "x"); body != "log\n" {
+	if body := ask(t, got.Player(), mq.File, "Q", "x"); body != "log\n" {
 		t.Errorf("body %q", body)
 	}
 	for _, name := range []string{"link.mqt", "dir.mqt", "gone.mqt"} {
@@ -188,10 +188,10 @@ x
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []observe.Target{
-		{Name: "QSG1", Platform: observe.ZOS, Group: true, Members: []string{"QM01", "QM02"}, Zone: "Europe/Berlin"},
-		{Name: "ORDERS", Platform: observe.IBMi, Zone: "Europe/Paris", Library: "QMPAY"},
-		{Name: "QM1", Platform: observe.Multiplatforms},
+	want := []mq.Target{
+		{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QM01", "QM02"}, Zone: "Europe/Berlin"},
+		{Name: "ORDERS", Platform: mq.IBMi, Zone: "Europe/Paris", Library: "QMPAY"},
+		{Name: "QM1", Platform: mq.Multiplatforms},
 	}
 	if diff := cmp.Diff(want, got.Targets()); diff != "" {
 		t.Error(diff)

@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Player answers questions from a transcript. It is a connection to a system
@@ -25,7 +26,7 @@ type Player struct {
 
 // place is where a question's answers are found. The text is folded.
 type place struct {
-	language observe.Language
+	language mq.Language
 	manager  string
 	text     string
 }
@@ -47,7 +48,7 @@ func (t *Transcript) Player() *Player {
 		case *block:
 			found := answer{block: e, at: seen.of(e.manager)}
 			p.exact[e.place()] = append(p.exact[e.place()], found)
-			if at, ok := e.generalPlace(); ok && observe.OnlyVerbObject(e.language, e.text) {
+			if at, ok := e.generalPlace(); ok && classify.OnlyVerbObject(e.language, e.text) {
 				p.general[at] = append(p.general[at], found)
 			}
 			if e.listsEntries() && !e.failed {
@@ -59,14 +60,14 @@ func (t *Transcript) Player() *Player {
 }
 
 func (b *block) place() place {
-	return place{language: b.language, manager: b.manager, text: observe.Spelling(b.language, b.text)}
+	return place{language: b.language, manager: b.manager, text: classify.Spelling(b.language, b.text)}
 }
 
 // generalPlace is where a block stands that answers every form of the
 // question; false in languages whose questions have but one form.
 func (b *block) generalPlace() (place, bool) {
-	form := observe.VerbObject(b.language, b.text)
-	return place{language: b.language, manager: b.manager, text: observe.Fold(form)}, form != ""
+	form := classify.VerbObject(b.language, b.text)
+	return place{language: b.language, manager: b.manager, text: classify.Fold(form)}, form != ""
 }
 
 // Ask answers a question from the block with the same text, case and white
@@ -79,37 +80,37 @@ func (b *block) generalPlace() (place, bool) {
 // Answer.At is the time of the last CLOCK line before the block that names
 // its queue manager, else of the last that names none, else zero.
 //
-// A text that is not a display is an [observe.Refused]; an ERROR block is an
-// [observe.Failed] with what came back; a question without a block is an
-// [observe.NotAnswered], but an empty answer in a language of the host.
+// A text that is not a display is an [mq.Refused]; an ERROR block is an
+// [mq.Failed] with what came back; a question without a block is an
+// [mq.NotAnswered], but an empty answer in a language of the host.
 // The queue manager's name is compared as it is written: in MQ case matters.
-func (p *Player) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (p *Player) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if err := ctx.Err(); err != nil {
-		return observe.Answer{}, fmt.Errorf("asking %s: %w", q, err)
+		return mq.Answer{}, fmt.Errorf("asking %s: %w", q, err)
 	}
 	if err := refuse(q); err != nil {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
 	found, ok := p.next(whole(q))
 	switch {
 	case !ok && q.Language.OfHost():
-		return observe.Answer{}, nil
+		return mq.Answer{}, nil
 	case !ok:
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	case found.block.failed:
-		return observe.Answer{}, &observe.Failed{Question: q, Body: found.block.body}
+		return mq.Answer{}, &mq.Failed{Question: q, Body: found.block.body}
 	}
-	return observe.Answer{Body: found.block.body, At: found.at}, nil
+	return mq.Answer{Body: found.block.body, At: found.at}, nil
 }
 
 // refuse turns away what is not a display, and what nobody can read.
-func refuse(q observe.Question) error {
-	class, _, err := observe.Classify(q.Language, q.Text)
+func refuse(q mq.Question) error {
+	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
-		return &observe.Refused{Question: q, Why: err.Error()}
-	case class != observe.Display:
-		return &observe.Refused{Question: q, Why: "class " + class.String()}
+		return &mq.Refused{Question: q, Why: err.Error()}
+	case class != classify.Display:
+		return &mq.Refused{Question: q, Why: "class " + class.String()}
 	}
 	return nil
 }
@@ -117,7 +118,7 @@ func refuse(q observe.Question) error {
 // next finds the answer that is due. Each question counts for itself, so two
 // forms of one question that share a general block both begin with its first
 // answer.
-func (p *Player) next(q observe.Question) (answer, bool) {
+func (p *Player) next(q mq.Question) (answer, bool) {
 	asked := block{language: q.Language, manager: q.QueueManager, text: q.Text}
 	own := asked.place()
 	answers := p.exact[own]
@@ -147,7 +148,7 @@ var byEntries = regexp.MustCompile(`(?i)^\s*LISTC(AT)?\s+ENT(RIES|RY)?\s*\(`)
 // command, and in what order, is chance; and a listing says of each name whether the
 // catalog has it, so that one which is in none is not taken for missing.
 func (b *block) listsEntries() bool {
-	return b.language == observe.IDCAMS && byEntries.MatchString(b.text)
+	return b.language == mq.IDCAMS && byEntries.MatchString(b.text)
 }
 
 // together gives answers as one, which is as old as the first.

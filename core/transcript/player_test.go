@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 const played = `>>> QMGR QM1 multiplatforms
@@ -43,20 +43,20 @@ func TestPlayer(t *testing.T) {
 		t.Fatal(err)
 	}
 	tests := []struct {
-		language observe.Language
+		language mq.Language
 		text     string
 		want     []string
 	}{
-		{observe.MQSC, "DISPLAY QMSTATUS LOG", []string{"log 1\n", "log 2\n", "log 2\n"}},
-		{observe.MQSC, " display  qmstatus\tlog ", []string{"log 1\n", "log 2\n"}},
-		{observe.MQSC, "DISPLAY QMSTATUS ALL", []string{"any form\n", "any form\n"}},
-		{observe.MQSC, "DIS QMSTATUS TYPE(QMGR) ALL", []string{"any form\n"}},
-		{observe.SQL, "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='A'", []string{"first\n", "second\n", "second\n"}},
-		{observe.HoldOn, "holds", []string{"held\n"}},
-		{observe.Note, "notes", []string{"noted\n"}},
-		{observe.Note, "others", []string{""}},
-		{observe.Store, "manifests", []string{""}},
-		{observe.History, "segments", []string{""}},
+		{mq.MQSC, "DISPLAY QMSTATUS LOG", []string{"log 1\n", "log 2\n", "log 2\n"}},
+		{mq.MQSC, " display  qmstatus\tlog ", []string{"log 1\n", "log 2\n"}},
+		{mq.MQSC, "DISPLAY QMSTATUS ALL", []string{"any form\n", "any form\n"}},
+		{mq.MQSC, "DIS QMSTATUS TYPE(QMGR) ALL", []string{"any form\n"}},
+		{mq.SQL, "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='A'", []string{"first\n", "second\n", "second\n"}},
+		{mq.HoldOn, "holds", []string{"held\n"}},
+		{mq.Note, "notes", []string{"noted\n"}},
+		{mq.Note, "others", []string{""}},
+		{mq.Store, "manifests", []string{""}},
+		{mq.History, "segments", []string{""}},
 	}
 	for _, test := range tests {
 		p := transcript.Player()
@@ -77,7 +77,7 @@ func TestFormsCountForThemselves(t *testing.T) {
 	}
 	p := transcript.Player()
 	for _, text := range []string{"QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='A'", "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='B'"} {
-		if got := ask(t, p, observe.SQL, "QM1", text); got != "first\n" {
+		if got := ask(t, p, mq.SQL, "QM1", text); got != "first\n" {
 			t.Errorf("%s: %q", text, got)
 		}
 	}
@@ -89,30 +89,30 @@ func TestPlayerErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := transcript.Player()
-	ask := func(language observe.Language, manager, text string) error {
-		_, err := p.Ask(context.Background(), observe.Question{Language: language, QueueManager: manager, Text: text})
+	ask := func(language mq.Language, manager, text string) error {
+		_, err := p.Ask(context.Background(), mq.Question{Language: language, QueueManager: manager, Text: text})
 		return err
 	}
-	var failed *observe.Failed
-	if err := ask(observe.MQSC, "QM1", "DISPLAY LOG"); !errors.As(err, &failed) || string(failed.Body) != "AMQ8405I: syntax\n" {
+	var failed *mq.Failed
+	if err := ask(mq.MQSC, "QM1", "DISPLAY LOG"); !errors.As(err, &failed) || string(failed.Body) != "AMQ8405I: syntax\n" {
 		t.Errorf("ERROR block: %v", err)
 	}
-	var unanswered *observe.NotAnswered
+	var unanswered *mq.NotAnswered
 	for _, manager := range []string{"QM2", "qm1"} {
-		if err := ask(observe.MQSC, manager, "DISPLAY QMSTATUS"); !errors.As(err, &unanswered) {
+		if err := ask(mq.MQSC, manager, "DISPLAY QMSTATUS"); !errors.As(err, &unanswered) {
 			t.Errorf("of %s: %v, want NotAnswered", manager, err)
 		}
 	}
-	if err := ask(observe.CL, "QM1", "DSPOBJD OBJ(A/B) OBJTYPE(*JRNRCV)"); !errors.As(err, &unanswered) {
+	if err := ask(mq.CL, "QM1", "DSPOBJD OBJ(A/B) OBJTYPE(*JRNRCV)"); !errors.As(err, &unanswered) {
 		t.Errorf("no block: %v, want NotAnswered", err)
 	}
-	var refused *observe.Refused
-	if err := ask(observe.CL, "QM1", "DLTJRNRCV JRNRCV(QMQM1/AMQA000001)"); !errors.As(err, &refused) {
+	var refused *mq.Refused
+	if err := ask(mq.CL, "QM1", "DLTJRNRCV JRNRCV(QMQM1/AMQA000001)"); !errors.As(err, &refused) {
 		t.Errorf("a release: %v, want Refused", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := p.Ask(ctx, observe.Question{Language: observe.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.Canceled) {
+	if _, err := p.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.Canceled) {
 		t.Errorf("after the end: %v", err)
 	}
 }
@@ -129,21 +129,21 @@ func TestAnswerTimes(t *testing.T) {
 		{"QM1", "DISPLAY LOG", ""},
 		{"QM2", "DISPLAY QMSTATUS", "2026-05-28T04:00:00Z"},
 	} {
-		got, err := p.Ask(context.Background(), observe.Question{Language: observe.MQSC, QueueManager: test.manager, Text: test.text})
+		got, err := p.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: test.manager, Text: test.text})
 		if test.want != "" && (err != nil || got.At.Format(time.RFC3339) != test.want) {
 			t.Errorf("%v: at %s, %v", test, got.At, err)
 		}
 	}
-	if got, err := p.Ask(context.Background(), observe.Question{Language: observe.HoldOn, QueueManager: "QM1", Text: "holds"}); err != nil || got.At.Hour() != 3 {
+	if got, err := p.Ask(context.Background(), mq.Question{Language: mq.HoldOn, QueueManager: "QM1", Text: "holds"}); err != nil || got.At.Hour() != 3 {
 		t.Errorf("QM1's own clock: %s, %v", got.At, err)
 	}
 }
 
-// Answers are shared and not to be changed (observe.Answer). Who puts something
+// Answers are shared and not to be changed (mq.Answer). Who puts something
 // behind one has a text of its own.
 func TestAnswersEndForThemselves(t *testing.T) {
 	transcript, _ := read(played, nil)
-	q := observe.Question{Language: observe.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
+	q := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
 	got, _ := transcript.Player().Ask(context.Background(), q)
 	var want, again bytes.Buffer
 	_, _ = transcript.WriteTo(&want)
@@ -161,7 +161,7 @@ func TestPlayerIsSafeForConcurrentUse(t *testing.T) {
 	seen := map[string]int{}
 	for range 20 {
 		wait.Go(func() {
-			got, err := p.Ask(context.Background(), observe.Question{Language: observe.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS LOG"})
+			got, err := p.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS LOG"})
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -182,29 +182,29 @@ type script struct {
 }
 
 type reply struct {
-	q    observe.Question
+	q    mq.Question
 	body []byte
 	at   time.Time
 	err  error
 }
 
-func (s *script) Ask(context.Context, observe.Question) (observe.Answer, error) {
+func (s *script) Ask(context.Context, mq.Question) (mq.Answer, error) {
 	r := s.replies[s.next]
 	s.next++
-	return observe.Answer{Body: r.body, At: r.at}, r.err
+	return mq.Answer{Body: r.body, At: r.at}, r.err
 }
 
 // drawReply makes a question with an answer or an error that the format has.
 func drawReply(t *rapid.T) reply {
-	q := observe.Question{
-		Language:     rapid.SampledFrom([]observe.Language{observe.MQSC, observe.SQL, observe.File, observe.HoldOn}).Draw(t, "language"),
+	q := mq.Question{
+		Language:     rapid.SampledFrom([]mq.Language{mq.MQSC, mq.SQL, mq.File, mq.HoldOn}).Draw(t, "language"),
 		QueueManager: rapid.SampledFrom([]string{"QM1", "QM2"}).Draw(t, "manager"),
 	}
-	q.Text = map[observe.Language]*rapid.Generator[string]{
-		observe.MQSC:   rapid.SampledFrom([]string{"DISPLAY QMSTATUS", "display  QMSTATUS LOG", "DISPLAY QUEUE('A # B')"}),
-		observe.SQL:    rapid.SampledFrom([]string{"QSYS2.ASP_INFO", "QSYS2.ASP_INFO ASP_NUMBER='1'"}),
-		observe.File:   rapid.SampledFrom([]string{"/a", "/b c"}),
-		observe.HoldOn: rapid.Just("holds"),
+	q.Text = map[mq.Language]*rapid.Generator[string]{
+		mq.MQSC:   rapid.SampledFrom([]string{"DISPLAY QMSTATUS", "display  QMSTATUS LOG", "DISPLAY QUEUE('A # B')"}),
+		mq.SQL:    rapid.SampledFrom([]string{"QSYS2.ASP_INFO", "QSYS2.ASP_INFO ASP_NUMBER='1'"}),
+		mq.File:   rapid.SampledFrom([]string{"/a", "/b c"}),
+		mq.HoldOn: rapid.Just("holds"),
 	}[q.Language].Draw(t, "text")
 	r := reply{q: q, at: time.Date(2026, 5, 28, 2, 0, rapid.IntRange(0, 3).Draw(t, "second"), 0, time.FixedZone("", 7200))}
 	body := rapid.OneOf(
@@ -213,10 +213,10 @@ func drawReply(t *rapid.T) reply {
 	).Draw(t, "body")
 	switch rapid.IntRange(0, 4).Draw(t, "kind") {
 	case 0:
-		r.err = &observe.Failed{Question: q, Body: body}
+		r.err = &mq.Failed{Question: q, Body: body}
 	case 1:
 		if !q.Language.OfHost() {
-			r.err = &observe.NotAnswered{Question: q}
+			r.err = &mq.NotAnswered{Question: q}
 		}
 	default:
 		r.body = body
@@ -229,7 +229,7 @@ func drawReply(t *rapid.T) reply {
 func TestRecordedPlaysTheSame(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		replies := sameHost(rapid.SliceOfN(rapid.Custom(drawReply), 1, 12).Draw(t, "replies"))
-		r := NewRecorder(&script{replies: replies}, []observe.Target{{Name: "QM1", Platform: observe.IBMi, Zone: "Europe/Berlin"}})
+		r := NewRecorder(&script{replies: replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi, Zone: "Europe/Berlin"}})
 		for _, reply := range replies {
 			_, _ = r.Ask(context.Background(), reply.q)
 		}
@@ -266,8 +266,8 @@ func sameHost(replies []reply) []reply {
 	return replies
 }
 
-func checkReply(t *rapid.T, want reply, got observe.Answer, err error) {
-	var failed, wanted *observe.Failed
+func checkReply(t *rapid.T, want reply, got mq.Answer, err error) {
+	var failed, wanted *mq.Failed
 	switch {
 	case want.err == nil:
 		if err != nil || !bytes.Equal(got.Body, want.body) || !got.At.Equal(want.at) {
@@ -284,9 +284,9 @@ func checkReply(t *rapid.T, want reply, got observe.Answer, err error) {
 
 func TestRecorderPassesThrough(t *testing.T) {
 	lost := errors.New("connection lost")
-	q := observe.Question{Language: observe.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
-	s := &script{replies: []reply{{body: []byte("x\n")}, {err: lost}, {err: context.Canceled}, {err: &observe.TimedOut{Question: q, After: time.Second}}}}
-	r := NewRecorder(s, []observe.Target{{Name: "G", Platform: observe.ZOS, Group: true, Members: []string{"QM1"}}})
+	q := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
+	s := &script{replies: []reply{{body: []byte("x\n")}, {err: lost}, {err: context.Canceled}, {err: &mq.TimedOut{Question: q, After: time.Second}}}}
+	r := NewRecorder(s, []mq.Target{{Name: "G", Platform: mq.ZOS, Group: true, Members: []string{"QM1"}}})
 	if got, err := r.Ask(context.Background(), q); err != nil || string(got.Body) != "x\n" {
 		t.Errorf("%q, %v", got.Body, err)
 	}
@@ -313,7 +313,7 @@ no answer within 1s: MQSC QM1: DISPLAY QMSTATUS
 
 func TestUnwritableQuestion(t *testing.T) {
 	for _, text := range []string{"DISPLAY QUEUE(A) # B", "DISPLAY QMGR = X", "DISPLAY QMGR BASE64", "A\xff"} {
-		transcript := &Transcript{entries: []entry{&block{language: observe.MQSC, manager: "Q", text: text}}}
+		transcript := &Transcript{entries: []entry{&block{language: mq.MQSC, manager: "Q", text: text}}}
 		var out bytes.Buffer
 		if n, err := transcript.WriteTo(&out); err == nil || n != 0 || out.Len() != 0 {
 			t.Errorf("%q was written: %s", text, out.String())
@@ -324,14 +324,14 @@ func TestUnwritableQuestion(t *testing.T) {
 // Parts of HISTORY that were asked for one after the other are one block, each row once.
 func TestPartsOfHistoryAreOneBlock(t *testing.T) {
 	parts := &script{replies: []reply{{}, {body: []byte("AT,KIND\n1,a")}, {body: []byte("AT,KIND\n1,a\n2,b\n")}}}
-	r := NewRecorder(parts, []observe.Target{{Name: "QSG1", Platform: observe.ZOS, Group: true}})
+	r := NewRecorder(parts, []mq.Target{{Name: "QSG1", Platform: mq.ZOS, Group: true}})
 	for _, text := range []string{"samples none:all", "samples a:largest", "samples a:all b:all"} {
-		if _, err := r.Ask(t.Context(), observe.Question{Language: observe.History, QueueManager: "QSG1", Text: text}); err != nil {
+		if _, err := r.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: text}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, text := range []string{"segments", "samples b:largest"} {
-		if got := ask(t, r.Transcript().Player(), observe.History, "QSG1", text); got != "AT,KIND\n1,a\n2,b\n" {
+		if got := ask(t, r.Transcript().Player(), mq.History, "QSG1", text); got != "AT,KIND\n1,a\n2,b\n" {
 			t.Errorf("%s: %q", text, got)
 		}
 	}

@@ -9,15 +9,16 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Recorder passes questions on to another asker and keeps every answer, and
 // every error that a transcript can hold, in the order in which they came. It
 // is safe for concurrent use.
 type Recorder struct {
-	asker   observe.Asker
-	targets []observe.Target
+	asker   mq.Asker
+	targets []mq.Target
 
 	mu     sync.Mutex
 	events []event
@@ -31,13 +32,13 @@ type event struct {
 }
 
 // NewRecorder records what asker says about the targets.
-func NewRecorder(asker observe.Asker, targets []observe.Target) *Recorder {
+func NewRecorder(asker mq.Asker, targets []mq.Target) *Recorder {
 	return &Recorder{asker: asker, targets: targets}
 }
 
 // Ask asks the question and returns what came, unchanged. For parts of HISTORY it asks
 // for all of their kinds.
-func (r *Recorder) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (r *Recorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	got, err := r.asker.Ask(ctx, wholeKinds(q))
 	if e, ok := newEvent(whole(q), got, err); ok {
 		r.mu.Lock()
@@ -62,12 +63,12 @@ func (r *Recorder) join(part event) bool {
 
 // newEvent keeps an answer. Not kept is the end of the asker's own context,
 // which says nothing of the system.
-func newEvent(q observe.Question, got observe.Answer, err error) (event, bool) {
+func newEvent(q mq.Question, got mq.Answer, err error) (event, bool) {
 	e := event{block: block{language: q.Language, manager: q.QueueManager, text: oneLine(q.Text)}}
 	var (
-		notAnswered *observe.NotAnswered
-		refused     *observe.Refused
-		failed      *observe.Failed
+		notAnswered *mq.NotAnswered
+		refused     *mq.Refused
+		failed      *mq.Failed
 	)
 	switch {
 	case err == nil:
@@ -110,7 +111,7 @@ func (r *Recorder) Transcript() *Transcript {
 		}
 		answered[e.place()] = true
 		listed[e.manager] = listed[e.manager] || e.listsEntries()
-		if at, ok := e.generalPlace(); ok && observe.OnlyVerbObject(e.language, e.text) {
+		if at, ok := e.generalPlace(); ok && classify.OnlyVerbObject(e.language, e.text) {
 			answered[at] = true
 		}
 	}
@@ -168,7 +169,7 @@ func standsIn(answered map[place]bool, b block) bool {
 
 // declarations writes the lines that declare the targets. What a target does
 // not say of its members is whether they run; that is for the questions.
-func declarations(targets []observe.Target) []entry {
+func declarations(targets []mq.Target) []entry {
 	var entries, zones []entry
 	seen := map[string]bool{}
 	for _, t := range targets {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Transcript is an ordered list of directives and of questions with their
@@ -22,15 +22,15 @@ type entry any
 
 // block is a question and what came back.
 type block struct {
-	language observe.Language
+	language mq.Language
 	manager  string
 	text     string // empty: answers every question of its language
 	failed   bool   // an ERROR block
 	body     []byte
 }
 
-func (b *block) question() observe.Question {
-	return observe.Question{Language: b.language, QueueManager: b.manager, Text: b.text}
+func (b *block) question() mq.Question {
+	return mq.Question{Language: b.language, QueueManager: b.manager, Text: b.text}
 }
 
 // clock says what time it was on a queue manager's system, or, without a
@@ -43,7 +43,7 @@ type clock struct {
 // target declares a queue manager (QMGR) or a queue-sharing group (QSG).
 type target struct {
 	name     string
-	platform observe.Platform
+	platform mq.Platform
 	group    bool
 }
 
@@ -80,22 +80,22 @@ func (t *Transcript) Members(group string) []Member {
 // a zone of its own has that of its members if they agree. The library of an
 // IBM i queue manager is that of the AMQJRNINF user space the file holds, if
 // it holds one: by it the facts of a non-standard library are found again.
-func (t *Transcript) Targets() []observe.Target {
+func (t *Transcript) Targets() []mq.Target {
 	zones := t.zones()
-	var targets []observe.Target
+	var targets []mq.Target
 	for _, e := range t.entries {
 		declared, ok := e.(*target)
 		if !ok {
 			continue
 		}
-		made := observe.Target{Name: declared.name, Platform: declared.platform, Group: declared.group, Zone: zones[declared.name]}
+		made := mq.Target{Name: declared.name, Platform: declared.platform, Group: declared.group, Zone: zones[declared.name]}
 		for _, m := range t.Members(declared.name) {
 			made.Members = append(made.Members, m.QueueManager)
 		}
 		if made.Group && made.Zone == "" {
 			made.Zone = common(made.Members, zones)
 		}
-		if made.Platform == observe.IBMi {
+		if made.Platform == mq.IBMi {
 			made.Library = t.library(made.Name)
 		}
 		targets = append(targets, made)
@@ -157,7 +157,7 @@ func (t *Transcript) library(manager string) string {
 	found := ""
 	for _, e := range t.entries {
 		b, ok := e.(*block)
-		if !ok || b.language != observe.UsrSpc || b.manager != manager {
+		if !ok || b.language != mq.UsrSpc || b.manager != manager {
 			continue
 		}
 		library, name, ok := strings.Cut(b.text, "/")

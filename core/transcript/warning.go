@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Warnings lists what is allowed in the file and nearly surely a slip: a line
@@ -38,7 +39,7 @@ func (p *parser) doubtLine(line int, text []byte) {
 		return
 	}
 	word := strings.ToUpper(string(found[1]))
-	if slices.Contains(directives, word) || observe.Language(word).Known() {
+	if slices.Contains(directives, word) || mq.Language(word).Known() {
 		p.warn(line, fmt.Sprintf("this is no header: a header begins with %s at the start of the line, as in %s %s", mark, mark, word))
 	}
 }
@@ -65,7 +66,7 @@ func (p *parser) doubtNames(declared []string) {
 }
 
 // ofStructures is a display of the structures of a group, or of what needs its logs,
-// as [observe.Spelling] has it, with the name that it is of.
+// as [classify.Spelling] has it, with the name that it is of.
 var ofStructures = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
 
 // doubtStructures warns of such blocks, and of prints, that the plans of a group pass
@@ -74,14 +75,14 @@ func (p *parser) doubtStructures() {
 	first := map[place]*block{}
 	for i, e := range p.entries {
 		b, ok := e.(*block)
-		if !ok || !slices.Contains([]observe.Language{observe.MQSC, observe.Job, observe.IDCAMS, observe.DB2}, b.language) {
+		if !ok || !slices.Contains([]mq.Language{mq.MQSC, mq.Job, mq.IDCAMS, mq.DB2}, b.language) {
 			continue
 		}
 		at := b.place()
 		switch found := ofStructures.FindStringSubmatch(at.text); {
-		case found == nil && b.language == observe.MQSC:
+		case found == nil && b.language == mq.MQSC:
 		case len(found) > 1 && strings.Trim(found[1], "'*") != "":
-			p.warn(p.at[i], fmt.Sprintf("the bundled plugins ask for (*) and pass this block over; with the header %s it answers them", observe.VerbObject(b.language, b.text)))
+			p.warn(p.at[i], fmt.Sprintf("the bundled plugins ask for (*) and pass this block over; with the header %s it answers them", classify.VerbObject(b.language, b.text)))
 		case first[at] == nil:
 			first[at] = b
 		case !sameAnswer(first[at], b):

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 var (
@@ -48,7 +48,7 @@ func isAmount(word string) bool {
 func (t *Transcript) groups() (names []string, zos bool) {
 	for _, e := range t.entries {
 		if declared, ok := e.(*target); ok {
-			zos = zos || declared.platform == observe.ZOS
+			zos = zos || declared.platform == mq.ZOS
 			if declared.group {
 				names = append(names, strings.ToUpper(declared.name))
 			}

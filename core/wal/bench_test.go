@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // The figures are ratios of two things measured in turn, so that a disk that is
@@ -22,9 +22,9 @@ func median(values []float64) float64 {
 	return values[len(values)/2]
 }
 
-func realLog(b *testing.B, size int64) (disk.FS, *Writer) {
+func realLog(b *testing.B, size int64) (fsys.FS, *Writer) {
 	b.Helper()
-	d := disk.At(b.TempDir())
+	d := fsys.At(b.TempDir())
 	must(b, d.MkdirAll("log"))
 	w, err := Create(d, layout(0, size, 0), testID, 0, Options{})
 	must(b, err)
@@ -149,7 +149,7 @@ func BenchmarkScan(b *testing.B) {
 	b.ReportMetric(median(ratios), "of-read-speed")
 }
 
-func scan(b *testing.B, d disk.FS, chain []Segment, want int) {
+func scan(b *testing.B, d fsys.FS, chain []Segment, want int) {
 	b.Helper()
 	r, err := NewReader(From(d), chain, ReadOptions{})
 	must(b, err)
@@ -165,7 +165,7 @@ func scan(b *testing.B, d disk.FS, chain []Segment, want int) {
 	}
 }
 
-func readWindows(b *testing.B, f disk.File, size int64) {
+func readWindows(b *testing.B, f fsys.File, size int64) {
 	b.Helper()
 	buf := make([]byte, window)
 	for off := int64(firstAt); off < size; off += window {

@@ -9,16 +9,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // slowDisk takes a millisecond for each sync.
-type slowDisk struct{ disk.FS }
+type slowDisk struct{ fsys.FS }
 
-type slowFile struct{ disk.File }
+type slowFile struct{ fsys.File }
 
-func (d slowDisk) Create(name string) (disk.File, error) {
+func (d slowDisk) Create(name string) (fsys.File, error) {
 	f, err := d.FS.Create(name)
 	return slowFile{f}, err
 }
@@ -32,7 +32,7 @@ func (f slowFile) Sync() error {
 func TestGroupCommit(t *testing.T) {
 	const committers, each = 64, 50
 	synctest.Test(t, func(t *testing.T) {
-		d := crashdisk.New()
+		d := crashtest.New()
 		w, err := Create(slowDisk{d}, layout(0, 8<<20, 0), testID, 0, Options{})
 		must(t, err)
 		began := time.Now()
@@ -75,7 +75,7 @@ func commitAll(tb testing.TB, w *Writer, committers, each int) {
 // committer's in its order. With -race it is the test of the locks.
 func TestConcurrentWriters(t *testing.T) {
 	const committers, each = 8, 120
-	d := crashdisk.New()
+	d := crashtest.New()
 	w, err := Create(d, layout(0, 4096, 4096), testID, 0, Options{Buffer: 2000})
 	must(t, err)
 	s, _ := w.Current()
@@ -121,10 +121,10 @@ func TestConcurrentWriters(t *testing.T) {
 // late for it.
 func TestAllWaitersLearnOfAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := crashdisk.New()
+		d := crashtest.New()
 		w, err := Create(slowDisk{d}, layout(0, 1<<20, 0), testID, 0, Options{})
 		must(t, err)
-		d.Fault(failing(crashdisk.Sync, "", 0, fmt.Errorf("broken")))
+		d.Fault(failing(crashtest.Sync, "", 0, fmt.Errorf("broken")))
 		errs := make(chan error)
 		for range 20 {
 			go func() {

@@ -10,8 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
 	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // logs draws a log of some segments, part of which is acknowledged, after a
@@ -136,42 +137,42 @@ func TestDamage(t *testing.T) {
 	const size = 16 << 10
 	cases := []struct {
 		name    string
-		damage  func(t *testing.T, d *crashdisk.Disk, chain []Segment) []Segment
+		damage  func(t *testing.T, d *crashtest.Disk, chain []Segment) []Segment
 		segment int // in the list that is read
 		offset  int64
 		why     string
 	}{
-		{"segment is missing", func(t *testing.T, d *crashdisk.Disk, chain []Segment) []Segment {
+		{"segment is missing", func(t *testing.T, d *crashtest.Disk, chain []Segment) []Segment {
 			must(t, d.Remove(chain[1].Name))
 			return chain
 		}, 1, 0, "missing"},
-		{"segment is not listed", func(_ *testing.T, _ *crashdisk.Disk, chain []Segment) []Segment {
+		{"segment is not listed", func(_ *testing.T, _ *crashtest.Disk, chain []Segment) []Segment {
 			return slices.Delete(slices.Clone(chain), 1, 2)
 		}, 0, firstAt + 10*320, "next segment"},
-		{"preformatted segment is shorter", func(t *testing.T, d *crashdisk.Disk, chain []Segment) []Segment {
+		{"preformatted segment is shorter", func(t *testing.T, d *crashtest.Disk, chain []Segment) []Segment {
 			change(t, d, chain[2].Name, func(b []byte) []byte { return b[:len(b)-1] })
 			return chain
 		}, 2, firstAt + size - 1, "too short"},
-		{"header is gone", func(t *testing.T, d *crashdisk.Disk, chain []Segment) []Segment {
+		{"header is gone", func(t *testing.T, d *crashtest.Disk, chain []Segment) []Segment {
 			change(t, d, chain[1].Name, func(b []byte) []byte { clear(b[:sector]); return b })
 			return chain
 		}, 1, 0, "never written"},
-		{"bit in a header", func(t *testing.T, d *crashdisk.Disk, chain []Segment) []Segment {
+		{"bit in a header", func(t *testing.T, d *crashtest.Disk, chain []Segment) []Segment {
 			change(t, d, chain[2].Name, func(b []byte) []byte { b[40] ^= 1; return b })
 			return chain
 		}, 2, 0, "checksum"},
-		{"segment of another log", func(t *testing.T, d *crashdisk.Disk, chain []Segment) []Segment {
+		{"segment of another log", func(t *testing.T, d *crashtest.Disk, chain []Segment) []Segment {
 			w, err := Create(d, layout(7, size, 0), ID{'e', 'l', 's', 'e'}, chain[1].Start, Options{})
 			must(t, err)
 			must(t, w.Close())
 			must(t, d.Rename(layout(7, 0, 0).Name, chain[1].Name))
 			return chain
 		}, 1, 0, "belongs to log"},
-		{"list is wrong", func(_ *testing.T, _ *crashdisk.Disk, chain []Segment) []Segment {
+		{"list is wrong", func(_ *testing.T, _ *crashtest.Disk, chain []Segment) []Segment {
 			chain[0].Start += Align
 			return chain
 		}, 0, 0, "begins at"},
-		{"segment of another life of the same log", func(t *testing.T, d *crashdisk.Disk, chain []Segment) []Segment {
+		{"segment of another life of the same log", func(t *testing.T, d *crashtest.Disk, chain []Segment) []Segment {
 			w, err := Create(d, layout(7, size, 512), testID, chain[0].Start, Options{})
 			must(t, err)
 			for w.End() < chain[1].Start {
@@ -183,14 +184,14 @@ func TestDamage(t *testing.T) {
 			must(t, w.Close())
 			return chain
 		}, 1, 0, "does not follow"},
-		{"hole in the last segment, later force", func(t *testing.T, d *crashdisk.Disk, chain []Segment) []Segment {
+		{"hole in the last segment, later force", func(t *testing.T, d *crashtest.Disk, chain []Segment) []Segment {
 			change(t, d, chain[2].Name, func(b []byte) []byte { clear(b[firstAt : firstAt+sector]); return b })
 			return chain
 		}, 2, firstAt, "was written after"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			d := crashdisk.New()
+			d := crashtest.New()
 			chain := threeSegments(t, d, size)
 			list := c.damage(t, d, slices.Clone(chain))
 			_, _, err := read(d, list, ReadOptions{ID: testID})
@@ -209,7 +210,7 @@ func TestDamage(t *testing.T) {
 }
 
 // threeSegments has ten records of 300 bytes in each.
-func threeSegments(t *testing.T, d *crashdisk.Disk, size int64) (chain []Segment) {
+func threeSegments(t *testing.T, d *crashtest.Disk, size int64) (chain []Segment) {
 	t.Helper()
 	w, err := Create(d, layout(0, size, 0), testID, 0, Options{})
 	must(t, err)
@@ -229,7 +230,7 @@ func threeSegments(t *testing.T, d *crashdisk.Disk, size int64) (chain []Segment
 }
 
 // change damages a file.
-func change(t *testing.T, d *crashdisk.Disk, name string, how func([]byte) []byte) {
+func change(t *testing.T, d *crashtest.Disk, name string, how func([]byte) []byte) {
 	t.Helper()
 	b, err := d.Contents(name)
 	must(t, err)
@@ -240,14 +241,14 @@ func change(t *testing.T, d *crashdisk.Disk, name string, how func([]byte) []byt
 // torn and not damage: the disk writes them in any order.
 func TestHolesInTheLastForceAreTorn(t *testing.T) {
 	for seed := range uint64(300) {
-		d := crashdisk.New()
+		d := crashtest.New()
 		w, err := Create(d, layout(0, 64<<10, 0), testID, 0, Options{})
 		must(t, err)
 		first, err := w.Commit(t.Context(), []byte("acknowledged"))
 		must(t, err)
-		d.Fault(func(op crashdisk.Op) error {
-			if op.Kind == crashdisk.Sync {
-				return crashdisk.ErrNotDone
+		d.Fault(func(op crashtest.Op) error {
+			if op.Kind == crashtest.Sync {
+				return crashtest.ErrNotDone
 			}
 			return nil
 		})
@@ -277,7 +278,7 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 // A position that no record has must not be taken for a torn tail: all that
 // lies behind it would be erased.
 func TestSeekToNoRecordIsDamage(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	chain := threeSegments(t, d, 16<<10)
 	r, err := NewReader(From(d), chain, ReadOptions{})
 	must(t, err)

@@ -6,25 +6,25 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // torn gives a log whose first record was acknowledged and whose last, of
 // several sectors, a crash has torn: so many bytes of it are there.
-func torn(t *testing.T, kept int64) (*crashdisk.Disk, []Segment, Tail) {
+func torn(t *testing.T, kept int64) (*crashtest.Disk, []Segment, Tail) {
 	t.Helper()
 	d, w := created(t, 8192, 0, Options{})
 	_, err := w.Commit(t.Context(), []byte("acknowledged"))
 	must(t, err)
 	_, err = w.Append(make([]byte, 1500))
 	must(t, err)
-	d.Fault(func(op crashdisk.Op) error {
-		if op.Kind == crashdisk.Sync {
-			return crashdisk.ErrPower
+	d.Fault(func(op crashtest.Op) error {
+		if op.Kind == crashtest.Sync {
+			return crashtest.ErrPower
 		}
 		return nil
 	})
-	if err := w.Close(); !errors.Is(err, crashdisk.ErrPower) {
+	if err := w.Close(); !errors.Is(err, crashtest.ErrPower) {
 		t.Fatal(err)
 	}
 	d.Fault(nil)
@@ -43,25 +43,25 @@ func torn(t *testing.T, kept int64) (*crashdisk.Disk, []Segment, Tail) {
 // whose zeros reach over the record's header and no further looks as if it had
 // been written whole.
 func TestErasingSurvivesACrashAnywhere(t *testing.T) {
-	crashes := map[string]func(*crashdisk.Disk){
-		"nothing": (*crashdisk.Disk).Crash, "everything": (*crashdisk.Disk).Kill,
+	crashes := map[string]func(*crashtest.Disk){
+		"nothing": (*crashtest.Disk).Crash, "everything": (*crashtest.Disk).Kill,
 	}
 	for seed := range uint64(8) {
-		crashes[fmt.Sprintf("scattered %d", seed)] = func(d *crashdisk.Disk) {
+		crashes[fmt.Sprintf("scattered %d", seed)] = func(d *crashtest.Disk) {
 			d.CrashScattered(rand.New(rand.NewPCG(seed, 4)))
 		}
 	}
 	for keep := int64(1); keep < 3*sector; keep += 64 {
-		crashes[fmt.Sprintf("%d bytes", keep)] = func(d *crashdisk.Disk) { d.CrashAfter(keep) }
+		crashes[fmt.Sprintf("%d bytes", keep)] = func(d *crashtest.Disk) { d.CrashAfter(keep) }
 	}
 	for _, kept := range []int64{20, 400, 600, 1200} {
 		for stop, done := 0, false; !done; stop++ {
 			for name, crash := range crashes {
 				d, chain, tail := torn(t, kept)
-				d.Fault(crashdisk.FailAfter(stop, crashdisk.ErrPower))
+				d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
 				_, err := Resume(d, tail, Options{})
 				d.Fault(nil)
-				if done = err == nil; !done && !errors.Is(err, crashdisk.ErrPower) {
+				if done = err == nil; !done && !errors.Is(err, crashtest.ErrPower) {
 					t.Fatal(err)
 				}
 				crash(d)
@@ -73,7 +73,7 @@ func TestErasingSurvivesACrashAnywhere(t *testing.T) {
 
 // goesOn opens a log with one record that ends at a position, adds a record,
 // and reads both after another crash.
-func goesOn(t *testing.T, d *crashdisk.Disk, chain []Segment, end LSN, when string) {
+func goesOn(t *testing.T, d *crashtest.Disk, chain []Segment, end LSN, when string) {
 	t.Helper()
 	w, tail, err := Open(d, chain, ReadOptions{}, Options{})
 	if err != nil || tail.LSN != end {

@@ -7,14 +7,14 @@ import (
 	"io"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // A log of two segments, a crash, and a restart from a checkpoint in the second
 // one.
 func Example() {
 	ctx := context.Background()
-	d := crashdisk.New() // disk.At(folder) for a real one
+	d := crashtest.New() // disk.At(folder) for a real one
 	id := wal.ID{1, 2, 3}
 	check := func(err error) {
 		if err != nil {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // A record that is filled up takes just the bytes that were asked for, at
@@ -24,7 +24,7 @@ func TestFillTo(t *testing.T) {
 
 // Zeros behind a payload are read with it, and only there.
 func TestAppendFilled(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	w, err := Create(d, Layout{Name: "S0", Size: 64 << 10}, testID, 0, Options{})
 	if err != nil {
 		t.Fatal(err)

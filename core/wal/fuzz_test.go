@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // Whatever a segment holds, reading it ends, gives positions that go up, and
@@ -54,7 +54,7 @@ func foreign(h *header, lead, erased uint16, records []byte) []byte {
 }
 
 func readForeign(t *testing.T, contents []byte) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	d.Put("S", contents)
 	chain := []Segment{{Name: "S"}}
 	r, err := NewReader(From(d), chain, ReadOptions{})
@@ -97,7 +97,7 @@ func readForeign(t *testing.T, contents []byte) {
 }
 
 // goOn adds a record to a log that has some.
-func goOn(t *testing.T, d *crashdisk.Disk, chain []Segment, count int) {
+func goOn(t *testing.T, d *crashtest.Disk, chain []Segment, count int) {
 	w, _, err := Open(d, chain, ReadOptions{}, Options{})
 	must(t, err)
 	_, err = w.Commit(t.Context(), []byte("one more"))
@@ -125,14 +125,14 @@ func TestHugeHeaders(t *testing.T) {
 		{ID: testID, Start: First + 8, Grow: 512},
 		{ID: testID, Grow: 512},
 	} {
-		d := crashdisk.New()
+		d := crashtest.New()
 		d.Put("S", h.encode())
 		_, _, err := read(d, []Segment{{Name: "S"}}, ReadOptions{})
 		if damage := new(Damage); !errors.As(err, &damage) || damage.Segment != "S" {
 			t.Errorf("%+v: %v", h, err)
 		}
 	}
-	if err := Prepare(crashdisk.New(), Layout{Name: "S", Grow: MaxGrow + 512}); err == nil {
+	if err := Prepare(crashtest.New(), Layout{Name: "S", Grow: MaxGrow + 512}); err == nil {
 		t.Error("prepared a segment that grows without bounds")
 	}
 }

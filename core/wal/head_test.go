@@ -6,12 +6,12 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // A header tells the log, the place in it, and which segment it follows.
 func TestReadHead(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	layout := func(name string) wal.Layout { return wal.Layout{Name: name, Size: 4096} }
 	w, err := wal.Create(d, layout("a"), wal.ID{1}, 0, wal.Options{})
 	if err != nil {

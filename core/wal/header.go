@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // A segment file begins with two pages: its header is in the first sector of
@@ -120,7 +120,7 @@ func (h *header) offset(l LSN) int64 { return firstAt + int64(l-h.Start) }
 func (h *header) lsn(off int64) LSN { return h.Start + LSN(off-firstAt) }
 
 // writeHeader makes a prepared file a segment of the log, durably.
-func writeHeader(f disk.File, h *header) error {
+func writeHeader(f fsys.File, h *header) error {
 	if _, err := f.WriteAt(h.encode(), 0); err != nil {
 		return fmt.Errorf("writing its header: %w", err)
 	}

@@ -6,15 +6,16 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // history is a log, and what its owner knows of it.
 type history struct {
-	disk  *crashdisk.Disk
+	disk  *crashtest.Disk
 	w     *Writer
 	opts  Options
 	chain []Segment
@@ -24,7 +25,7 @@ type history struct {
 }
 
 func begun(t *rapid.T) *history {
-	h := &history{disk: crashdisk.New()}
+	h := &history{disk: crashtest.New()}
 	h.opts.Buffer = rapid.SampledFrom([]int{1, 700, 5000, 1 << 20}).Draw(t, "buffer")
 	l := h.layout(t)
 	start := LSN(Align * rapid.Uint64Range(0, 100).Draw(t, "start"))
@@ -143,14 +144,14 @@ func (h *history) durable() LSN {
 }
 
 // after lets so many operations through and fails all that follow.
-func after(n int, err error) func(crashdisk.Op) error {
-	return func(op crashdisk.Op) error {
-		if op.Kind == crashdisk.Read || op.Kind == crashdisk.Open {
+func after(n int, err error) func(crashtest.Op) error {
+	return func(op crashtest.Op) error {
+		if op.Kind == crashtest.Read || op.Kind == crashtest.Open {
 			return nil
 		}
 		if n--; n < 0 {
-			if op.Kind == crashdisk.Write {
-				return &crashdisk.Short{Bytes: op.Bytes / 2, Err: err}
+			if op.Kind == crashtest.Write {
+				return &crashtest.Short{Bytes: op.Bytes / 2, Err: err}
 			}
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // In a process that has this variable the test binary is the writer that is
@@ -22,7 +22,7 @@ const killVariable = "MQHK_WAL_KILL_TEST"
 
 func TestMain(m *testing.M) {
 	if root := os.Getenv(killVariable); root != "" {
-		err := commitForEver(disk.At(root))
+		err := commitForEver(fsys.At(root))
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 }
 
 // listed gives the segments of a folder that were begun, oldest first.
-func listed(d disk.FS) ([]Segment, error) {
+func listed(d fsys.FS) ([]Segment, error) {
 	names, err := d.List("log")
 	var chain []Segment
 	for _, name := range names {
@@ -46,7 +46,7 @@ func listed(d disk.FS) ([]Segment, error) {
 }
 
 // commitForEver goes on with a log, and says each number once it is durable.
-func commitForEver(d disk.FS) error {
+func commitForEver(d fsys.FS) error {
 	if err := d.MkdirAll("log"); err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func TestKilledWriter(t *testing.T) {
 	said := -1
 	for round := range rounds {
 		said = max(said, runAndKill(t, root, 20+37*round))
-		d := disk.At(root)
+		d := fsys.At(root)
 		chain, err := listed(d)
 		must(t, err)
 		got, _, err := read(d, chain, ReadOptions{ID: testID})

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Layout is a segment as its owner wants it.
@@ -50,7 +50,7 @@ func (l Layout) check() error {
 // but then commits wait for it. A file that is prepared already stays as it
 // is, one that never became a segment is made anew. A disk without room is an
 // error that wraps syscall.ENOSPC and has no other consequence.
-func Prepare(d disk.FS, l Layout) error {
+func Prepare(d fsys.FS, l Layout) error {
 	f, err := prepare(d, l)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func Prepare(d disk.FS, l Layout) error {
 // prepare gives the prepared file, open, its header blank. A file that it
 // made itself and could not finish it takes away again: a full disk is full
 // enough.
-func prepare(d disk.FS, l Layout) (disk.File, error) {
+func prepare(d fsys.FS, l Layout) (fsys.File, error) {
 	if err := l.check(); err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func prepare(d disk.FS, l Layout) (disk.File, error) {
 }
 
 // format brings a file to the prepared state from whatever state it is in.
-func format(f disk.File, l Layout) error {
+func format(f fsys.File, l Layout) error {
 	size, err := f.Size()
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func format(f disk.File, l Layout) error {
 }
 
 // erase makes bytes of the first pages zero, durably.
-func erase(f disk.File, at int64, n int) error {
+func erase(f fsys.File, at int64, n int) error {
 	if _, err := f.WriteAt(zeros[:n], at); err != nil {
 		return fmt.Errorf("erasing what it was: %w", err)
 	}
@@ -132,7 +132,7 @@ func erase(f disk.File, at int64, n int) error {
 }
 
 // fill makes the whole file zeros of the wanted length.
-func fill(f disk.File, size, want int64) error {
+func fill(f fsys.File, size, want int64) error {
 	if size > want {
 		if err := f.Truncate(want); err != nil {
 			return err
@@ -148,7 +148,7 @@ func fill(f disk.File, size, want int64) error {
 }
 
 // writeZeros fills the half-open range of offsets.
-func writeZeros(f disk.File, from, to int64) error {
+func writeZeros(f fsys.File, from, to int64) error {
 	for from < to {
 		n := min(to-from, int64(len(zeros)))
 		if _, err := f.WriteAt(zeros[:n], from); err != nil {

@@ -8,8 +8,8 @@ import (
 	"io"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 var testID = ID{'t', 'e', 's', 't'}
@@ -33,7 +33,7 @@ type entry struct {
 }
 
 // read reads a log to its end or to damage.
-func read(d disk.FS, chain []Segment, how ReadOptions) ([]entry, Tail, error) {
+func read(d fsys.FS, chain []Segment, how ReadOptions) ([]entry, Tail, error) {
 	r, err := NewReader(From(d), chain, how)
 	if err != nil {
 		return nil, Tail{}, err
@@ -57,7 +57,7 @@ func readOn(r *Reader) ([]entry, Tail, error) {
 }
 
 // write makes a log of segments, each with so many records, all durable.
-func write(tb testing.TB, d disk.FS, l Layout, perSegment ...int) (chain []Segment, all []entry) {
+func write(tb testing.TB, d fsys.FS, l Layout, perSegment ...int) (chain []Segment, all []entry) {
 	tb.Helper()
 	w, err := Create(d, l, testID, 0, Options{})
 	must(tb, err)
@@ -94,7 +94,7 @@ func same(a, b []entry) bool {
 
 func TestLogReadsBack(t *testing.T) {
 	for _, grow := range []int64{0, 512} {
-		d := crashdisk.New()
+		d := crashtest.New()
 		chain, want := write(t, d, layout(0, 16<<10, grow), 10, 0, 25)
 		got, tail, err := read(d, chain, ReadOptions{ID: testID})
 		must(t, err)
@@ -108,7 +108,7 @@ func TestLogReadsBack(t *testing.T) {
 }
 
 func TestSeek(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	chain, all := write(t, d, layout(0, 16<<10, 0), 10, 10, 10)
 	var opened []string
 	open := func(name string) (Source, error) {
@@ -134,7 +134,7 @@ func TestSeek(t *testing.T) {
 // The owner lists a segment before it is begun, and does not know whether it
 // was.
 func TestLastSegmentOfUnknownStart(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	chain, all := write(t, d, layout(0, 16<<10, 0), 10, 10)
 	chain[1].Start = 0
 	r, err := NewReader(From(d), chain, ReadOptions{})
@@ -163,7 +163,7 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 }
 
 func TestReadUntil(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	w, err := Create(d, layout(0, 16<<10, 0), testID, 0x1230, Options{})
 	must(t, err)
 	at, err := w.Commit(t.Context(), []byte("one"))

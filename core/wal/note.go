@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // A note stands in a segment's second page while something is done to the
@@ -58,7 +58,7 @@ func readNote(f Source) (note, error) {
 
 // writeNote writes a note and makes it durable, with all that was written to
 // the file before.
-func writeNote(f disk.File, n note) error {
+func writeNote(f fsys.File, n note) error {
 	if _, err := f.WriteAt(n.encode(), noteAt); err != nil {
 		return fmt.Errorf("writing its note: %w", err)
 	}

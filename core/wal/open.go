@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Open reads a log to its end and goes on writing it. An owner who wants the
 // records too, as a restart does, reads them with a [Reader] and calls
 // [Resume].
-func Open(d disk.FS, chain []Segment, how ReadOptions, opts Options) (*Writer, Tail, error) {
+func Open(d fsys.FS, chain []Segment, how ReadOptions, opts Options) (*Writer, Tail, error) {
 	r, err := NewReader(From(d), chain, how)
 	if err != nil {
 		return nil, Tail{}, err
@@ -33,7 +33,7 @@ func Open(d disk.FS, chain []Segment, how ReadOptions, opts Options) (*Writer, T
 // Resume goes on writing a log whose end a [Reader] has found. A torn tail is
 // erased first; every record that the reader gave is durable when Resume
 // returns. A crash meanwhile leaves a log that ends at the same place.
-func Resume(d disk.FS, t Tail, opts Options) (*Writer, error) {
+func Resume(d fsys.FS, t Tail, opts Options) (*Writer, error) {
 	f, err := d.OpenWrite(t.Segment)
 	if err != nil {
 		return nil, fmt.Errorf("going on in log segment %s: %w", t.Segment, err)
@@ -54,7 +54,7 @@ func Resume(d disk.FS, t Tail, opts Options) (*Writer, error) {
 //
 // The torn record is noted before it is erased: half erased it would look like
 // damage.
-func mend(f disk.File, t Tail) (int64, error) {
+func mend(f fsys.File, t Tail) (int64, error) {
 	h, size, err := readHeader(f)
 	if err == nil && h != t.head {
 		err = errors.New("it is not the segment that was read")
@@ -89,7 +89,7 @@ func mend(f disk.File, t Tail) (int64, error) {
 // rewrite writes a range as it is. It may never have reached the disk: after an
 // fsync that failed Linux calls the pages clean, so one that succeeds proves
 // nothing until they are written again.
-func rewrite(f disk.File, from, to int64) error {
+func rewrite(f fsys.File, from, to int64) error {
 	b := make([]byte, min(window, to-from))
 	for from < to {
 		part := b[:min(int64(len(b)), to-from)]

@@ -8,8 +8,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
 	"go.uber.org/goleak"
+
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // Records of every length against the windows that a file is read in: within
@@ -67,10 +68,10 @@ func TestReaderClosesInTheMiddle(t *testing.T) {
 
 // A disk that can't be read is damage, and is not taken for the log's end.
 func TestReadErrorIsDamage(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	chain := threeSegments(t, d, 1<<20)
 	for n := range 9 {
-		d.Fault(failing(crashdisk.Read, "", n, syscall.EIO))
+		d.Fault(failing(crashtest.Read, "", n, syscall.EIO))
 		_, _, err := read(d, chain, ReadOptions{})
 		damage := new(Damage)
 		if err != nil && (!errors.As(err, &damage) || !errors.Is(err, syscall.EIO)) {
@@ -83,7 +84,7 @@ func TestReadErrorIsDamage(t *testing.T) {
 }
 
 func TestReaderRefusesAWrongList(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	for _, chain := range [][]Segment{
 		nil,
 		{{"a", 0}, {"b", 64}},
@@ -97,7 +98,7 @@ func TestReaderRefusesAWrongList(t *testing.T) {
 }
 
 func TestInspect(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	chain := threeSegments(t, d, 8192)
 	for _, want := range chain {
 		if s, err := Inspect(From(d), want.Name); err != nil || s != want {

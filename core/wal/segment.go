@@ -3,20 +3,20 @@ package wal
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // segment is the one that a writer writes.
 type segment struct {
 	name string
-	file disk.File
+	file fsys.File
 	head header
 	room int64 // bytes for records that are filled with zeros
 }
 
 // begin makes a prepared file a segment. It follows the one with the header
 // before; nil: it is the log's first.
-func begin(f disk.File, l Layout, id ID, start LSN, before *header) (*segment, error) {
+func begin(f fsys.File, l Layout, id ID, start LSN, before *header) (*segment, error) {
 	s := &segment{name: l.Name, file: f, room: l.Size, head: header{ID: id, Start: start, Size: l.Size, Grow: l.Grow}}
 	if before != nil {
 		s.head.Sequence = before.Sequence + 1

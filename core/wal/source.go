@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Source is a segment that is read: a file, or whatever brings back an
@@ -22,7 +22,7 @@ type Source interface {
 type Opener func(name string) (Source, error)
 
 // From opens segments as files of a disk.
-func From(d disk.FS) Opener {
+func From(d fsys.FS) Opener {
 	return func(name string) (Source, error) { return d.Open(name) }
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // Only what a preparation makes or has begun, and on reuse a segment of the log
@@ -40,7 +40,7 @@ func TestVacant(t *testing.T) {
 		"own, a damaged header": {damaged, false, true},
 		"another log's":         {segment(other), false, false},
 	} {
-		d := crashdisk.New()
+		d := crashtest.New()
 		d.Put("s", c.content)
 		open := func(name string) (Source, error) { return d.Open(name) }
 		for _, reuse := range []bool{false, true} {
@@ -54,7 +54,7 @@ func TestVacant(t *testing.T) {
 			}
 		}
 	}
-	open := func(name string) (Source, error) { return crashdisk.New().Open(name) }
+	open := func(name string) (Source, error) { return crashtest.New().Open(name) }
 	if err := Vacant(open, l, own); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrOccupied) {
 		t.Errorf("none: %v", err)
 	}

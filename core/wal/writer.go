@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Options are what a log is written with.
@@ -30,7 +30,7 @@ const defaultBuffer = 1 << 20
 // failed fsync the system may drop the data and call the file clean, so
 // trying again would acknowledge what is not there.
 type Writer struct {
-	disk disk.FS
+	disk fsys.FS
 	opts Options
 
 	// lead holds one token while nobody writes to the segment. Whoever takes
@@ -65,7 +65,7 @@ type Counts struct {
 
 // Create begins a log with its first segment and its first record at start
 // (zero: [First]; else a multiple of [Align]).
-func Create(d disk.FS, l Layout, id ID, start LSN, opts Options) (*Writer, error) {
+func Create(d fsys.FS, l Layout, id ID, start LSN, opts Options) (*Writer, error) {
 	if start == 0 {
 		start = First
 	}
@@ -83,7 +83,7 @@ func Create(d disk.FS, l Layout, id ID, start LSN, opts Options) (*Writer, error
 	return newWriter(d, s, start, opts), nil
 }
 
-func newWriter(d disk.FS, s *segment, end LSN, opts Options) *Writer {
+func newWriter(d fsys.FS, s *segment, end LSN, opts Options) *Writer {
 	if opts.Buffer <= 0 {
 		opts.Buffer = defaultBuffer
 	}

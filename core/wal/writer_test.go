@@ -9,13 +9,13 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // failing gives the error to operations of one kind on files with the name
 // (empty: all), from the n-th on, counted from 0.
-func failing(kind crashdisk.Kind, name string, n int, err error) func(crashdisk.Op) error {
-	return func(op crashdisk.Op) error {
+func failing(kind crashtest.Kind, name string, n int, err error) func(crashtest.Op) error {
+	return func(op crashtest.Op) error {
 		if op.Kind != kind || name != "" && op.Name != name {
 			return nil
 		}
@@ -26,16 +26,16 @@ func failing(kind crashdisk.Kind, name string, n int, err error) func(crashdisk.
 	}
 }
 
-func created(t *testing.T, size, grow int64, opts Options) (*crashdisk.Disk, *Writer) {
+func created(t *testing.T, size, grow int64, opts Options) (*crashtest.Disk, *Writer) {
 	t.Helper()
-	d := crashdisk.New()
+	d := crashtest.New()
 	w, err := Create(d, layout(0, size, grow), testID, 0, opts)
 	must(t, err)
 	return d, w
 }
 
 func TestFailedSyncIsFinal(t *testing.T) {
-	for _, kind := range []crashdisk.Kind{crashdisk.Sync, crashdisk.Write} {
+	for _, kind := range []crashtest.Kind{crashtest.Sync, crashtest.Write} {
 		d, w := created(t, 8192, 0, Options{})
 		first, err := w.Commit(t.Context(), []byte("durable"))
 		must(t, err)
@@ -70,7 +70,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 // write it. A log that is opened again must not believe its own eyes.
 func TestRecordsOfAFailedSyncAreWrittenAgain(t *testing.T) {
 	d, w := created(t, 8192, 0, Options{})
-	d.Fault(failing(crashdisk.Sync, "", 0, syscall.EIO))
+	d.Fault(failing(crashtest.Sync, "", 0, syscall.EIO))
 	if _, err := w.Commit(t.Context(), []byte("seen")); !errors.Is(err, ErrFailed) {
 		t.Fatal(err)
 	}
@@ -94,7 +94,7 @@ func TestHeaderOfAFailedSyncIsWrittenAgain(t *testing.T) {
 	d, w := created(t, 8192, 0, Options{})
 	next := layout(1, 8192, 0)
 	must(t, Prepare(d, next))
-	d.Fault(failing(crashdisk.Sync, next.Name, 0, syscall.EIO))
+	d.Fault(failing(crashtest.Sync, next.Name, 0, syscall.EIO))
 	if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 		t.Fatal(err)
 	}
@@ -175,7 +175,7 @@ func TestFailedRotation(t *testing.T) {
 	next := layout(1, 4096, 0)
 	t.Run("before it", func(t *testing.T) {
 		d, w := created(t, 4096, 0, Options{})
-		d.Fault(failing(crashdisk.SyncDir, "", 0, syscall.EIO))
+		d.Fault(failing(crashtest.SyncDir, "", 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, syscall.EIO) || errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -187,7 +187,7 @@ func TestFailedRotation(t *testing.T) {
 	t.Run("its header", func(t *testing.T) {
 		d, w := created(t, 4096, 0, Options{})
 		must(t, Prepare(d, next))
-		d.Fault(failing(crashdisk.Sync, next.Name, 0, syscall.EIO))
+		d.Fault(failing(crashtest.Sync, next.Name, 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -199,7 +199,7 @@ func TestFailedRotation(t *testing.T) {
 		d, w := created(t, 4096, 0, Options{})
 		_, err := w.Append(nil)
 		must(t, err)
-		d.Fault(failing(crashdisk.Sync, layout(0, 0, 0).Name, 0, syscall.EIO))
+		d.Fault(failing(crashtest.Sync, layout(0, 0, 0).Name, 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -228,7 +228,7 @@ func TestFailedRotation(t *testing.T) {
 func TestReuse(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
-		d := crashdisk.New()
+		d := crashtest.New()
 		chain := threeSegments(t, d, 8192)
 		must(t, d.Rename(chain[0].Name, "log/again"))
 		must(t, d.SyncDir("log"))
@@ -318,11 +318,11 @@ func TestNoSyncSyncsNothing(t *testing.T) {
 }
 
 func TestCreateRefuses(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	if _, err := Create(d, layout(0, 4096, 0), testID, 17, Options{}); err == nil {
 		t.Error("a start between two positions")
 	}
-	d.Fault(failing(crashdisk.Create, "", 0, syscall.EACCES))
+	d.Fault(failing(crashtest.Create, "", 0, syscall.EACCES))
 	if _, err := Create(d, layout(0, 4096, 0), testID, 0, Options{}); !errors.Is(err, syscall.EACCES) {
 		t.Errorf("got %v", err)
 	}

@@ -6,8 +6,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // machineFile is asked for under its usual path; the connection knows where it
@@ -18,8 +18,8 @@ const machineFile = "/var/mqm/mqs.ini"
 // errors and trace of the machine, where all its queue managers write reports,
 // and errors of the queue manager itself. No path is made of a queue manager's
 // name.
-func folders(ctx context.Context, asker observe.Asker, queueManager string) ([]string, error) {
-	question := observe.Question{Language: observe.File, QueueManager: queueManager, Text: machineFile}
+func folders(ctx context.Context, asker mq.Asker, queueManager string) ([]string, error) {
+	question := mq.Question{Language: mq.File, QueueManager: queueManager, Text: machineFile}
 	answer, err := asker.Ask(ctx, question)
 	if err != nil {
 		return nil, err

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // ini answers every question with one text.
 type ini string
 
-func (i ini) Ask(context.Context, observe.Question) (observe.Answer, error) {
-	return observe.Answer{Body: []byte(i)}, nil
+func (i ini) Ask(context.Context, mq.Question) (mq.Answer, error) {
+	return mq.Answer{Body: []byte(i)}, nil
 }
 
 // "QueueManager stanza of the mqs.ini file", "AllQueueManagers stanza": where a

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -41,7 +42,7 @@ func newPlanner(queueManager string, may rule, host plugins.Host) *planner {
 
 func (p *planner) plan(ctx context.Context) (plugins.Plan, error) {
 	found, err := folders(ctx, p.host, p.queueManager)
-	if unanswered := new(observe.NotAnswered); errors.As(err, &unanswered) {
+	if unanswered := new(mq.NotAnswered); errors.As(err, &unanswered) {
 		p.find(finding.New(finding.NotAnswered, "%s: %v", p.queueManager, unanswered))
 		return p.made, nil
 	}
@@ -82,7 +83,7 @@ func (p *planner) look(ctx context.Context, folder string) error {
 // list gives what lies in a directory, and the moment by the clock of its
 // system.
 func (p *planner) list(ctx context.Context, folder string) ([]observe.ListedFile, time.Time, error) {
-	question := observe.Question{Language: observe.LogDir, QueueManager: p.queueManager, Text: folder}
+	question := mq.Question{Language: mq.LogDir, QueueManager: p.queueManager, Text: folder}
 	answer, err := p.host.Ask(ctx, question)
 	if err != nil {
 		return nil, time.Time{}, err

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -33,8 +33,8 @@ func (plugin) Describe() plugins.Description {
 		Name:      name,
 		Version:   version,
 		Doc:       "Removes old failure reports (FDC), traces and copies of error logs of a queue manager's machine.",
-		Platforms: []observe.Platform{observe.Multiplatforms},
-		Languages: []observe.Language{observe.File, observe.LogDir},
+		Platforms: []mq.Platform{mq.Multiplatforms},
+		Languages: []mq.Language{mq.File, mq.LogDir},
 		Actions:   []plugins.Kind{plugins.KindCustom},
 		Schema: schema.Schema{
 			Doc: "What may go; everything else stays, and the queue manager's own error logs always do.",

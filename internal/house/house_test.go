@@ -23,7 +23,7 @@ func TestFilesAreShortAndFinished(t *testing.T) {
 	}
 }
 
-// Without internal/testrun, rapid uses a different seed in every run.
+// Without internal/testutil/testrun, rapid uses a different seed in every run.
 func TestPropertyTestsAreSeeded(t *testing.T) {
 	imports := map[string][]string{}
 	for _, file := range readModule(t) {

@@ -11,13 +11,13 @@ func TestCheckImports(t *testing.T) {
 		name, path, text string
 		want             string // part of the one complaint; empty: none
 	}{
-		{"downwards", "core/observe/a.go", `import "github.com/mqhk/mqhk/core/mqsc"`, ""},
-		{"upwards", "core/mqsc/a.go", `import "github.com/mqhk/mqhk/core/observe"`,
-			"core/mqsc/a.go:2: core/mqsc may not import core/observe; its row: the standard library alone"},
+		{"downwards", "core/observe/a.go", `import "github.com/mqhk/mqhk/core/format/mqsc"`, ""},
+		{"upwards", "core/format/mqsc/a.go", `import "github.com/mqhk/mqhk/core/observe"`,
+			"core/format/mqsc/a.go:2: core/format/mqsc may not import core/observe; its row: the standard library alone"},
 		{"message names the row", "core/recovery/a.go", `import "github.com/mqhk/mqhk/plugins"`, "its row: core/finding"},
 		{"within a room", "core/sim/ibmi/a.go", `import "github.com/mqhk/mqhk/core/sim/engine"`, ""},
-		{"a subfolder is its room", "agent/connect/local/a.go", `import "github.com/mqhk/mqhk/agent/host"`,
-			"agent/connect may not import agent/host"},
+		{"a subfolder is its room", "agent/connect/local/a.go", `import "github.com/mqhk/mqhk/agent/pluginhost"`,
+			"agent/connect may not import agent/pluginhost"},
 		{"a new room needs a row", "agent/mail/a.go", `import "fmt"`, "agent/mail: the folder has no row"},
 		{"import of a folder without a row", "cmd/mqhk/a.go", `import "github.com/mqhk/mqhk/elsewhere"`, "has no row"},
 		{"plugins stay apart from the simulator", "plugins/journal/a.go", `import "github.com/mqhk/mqhk/core/sim"`,
@@ -32,7 +32,7 @@ func TestCheckImports(t *testing.T) {
 		{"other platforms are read", "core/wal/a_windows.go", `import "golang.org/x/sys/windows"`, "it uses no other module"},
 		{"gRPC at home", "plugins/serve/wire/a.go", `import "google.golang.org/grpc/codes"`, ""},
 		{"gRPC elsewhere", "agent/run/a.go", `import "google.golang.org/grpc/codes"`,
-			"gRPC and go-plugin is only for agent/host, plugins/serve"},
+			"gRPC and go-plugin is only for agent/pluginhost, plugins/serve"},
 		{"HCL with its version", "agent/run/a.go", `import "github.com/hashicorp/hcl/v2"`, "HCL is only for"},
 		{"SQLite beside its room", "core/sim/ibmi/a.go", `import _ "modernc.org/sqlite"`, "SQLite is only for"},
 		{"SQLite at home", "core/sim/db2/a.go", `import _ "modernc.org/sqlite"`, ""},
@@ -82,8 +82,8 @@ func TestReadLeavesOut(t *testing.T) {
 }
 
 func TestReadNamesTheBrokenFile(t *testing.T) {
-	_, err := Read(fstest.MapFS{"core/cl/bad.go": {Data: []byte("package\n")}})
-	if err == nil || !strings.Contains(err.Error(), "core/cl/bad.go") {
+	_, err := Read(fstest.MapFS{"core/format/cl/bad.go": {Data: []byte("package\n")}})
+	if err == nil || !strings.Contains(err.Error(), "core/format/cl/bad.go") {
 		t.Errorf("got %v, want an error that names the file", err)
 	}
 }

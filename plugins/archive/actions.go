@@ -4,11 +4,11 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // actions turns verdicts into steps, by who removes extents.
@@ -112,7 +112,7 @@ func (v view) step(kind plugins.Kind, n int, segment recovery.Segment, why strin
 		ID:           fmt.Sprintf("%s-%d", kind, n+1),
 		QueueManager: segment.ID.QueueManager,
 		Kind:         kind,
-		Object:       observe.JoinPath(v.facts.Log.Directory, segment.ID.Name),
+		Object:       mq.JoinPath(v.facts.Log.Directory, segment.ID.Name),
 		Segment:      segment.ID,
 		Fingerprint:  segment.Fingerprint,
 		Reason:       why,
@@ -156,7 +156,7 @@ func (v view) storeMissing(name string) []finding.Finding {
 	}
 	var found []finding.Finding
 	if len(unkept) > 0 {
-		which := points.Pieces(len(unkept), piece) + ", " + unkept[0].Name
+		which := recoverypoint.Pieces(len(unkept), piece) + ", " + unkept[0].Name
 		if len(unkept) > 1 {
 			which += " to " + unkept[len(unkept)-1].Name
 		}

@@ -9,10 +9,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -24,7 +24,7 @@ func logOf(media int, states ...recovery.State) multi.ExtentFacts {
 		Inventory: recovery.Inventory{QueueManager: "QM1", Incarnation: "qmid=QM1_2", Ordered: true, Weakest: recovery.FastStartup},
 		Log: multi.Log{
 			Directory: "/var/mqm/log/QM1/active", Type: multi.Linear, Management: multi.Manual, InUse: -1, Utilised: -1,
-			Media: observe.ExtentName(media), Restart: observe.ExtentName(100 + len(states) - 2), Current: observe.ExtentName(100 + len(states) - 1),
+			Media: mq.ExtentName(media), Restart: mq.ExtentName(100 + len(states) - 2), Current: mq.ExtentName(100 + len(states) - 1),
 		},
 	}
 	for i, state := range states {
@@ -32,7 +32,7 @@ func logOf(media int, states ...recovery.State) multi.ExtentFacts {
 		facts.Inventory.Segments = append(facts.Inventory.Segments, recovery.Segment{
 			ID: extentID(100 + i), From: at, To: at, State: state, Bytes: 16785408, Fingerprint: fmt.Sprintf("bytes=16785408 %d", i),
 		})
-		facts.Extents = append(facts.Extents, multi.Extent{Name: observe.ExtentName(100 + i), Number: 100 + i, Bytes: 16785408})
+		facts.Extents = append(facts.Extents, multi.Extent{Name: mq.ExtentName(100 + i), Number: 100 + i, Bytes: 16785408})
 	}
 	facts.Inventory.Needs = []recovery.Need{
 		{Kind: recovery.Restart, From: recovery.Position(len(states) - 1), Name: facts.Log.Restart, Source: "RECLOG of DISPLAY QMSTATUS"},
@@ -42,12 +42,12 @@ func logOf(media int, states ...recovery.State) multi.ExtentFacts {
 }
 
 func extentID(number int) recovery.SegmentID {
-	return recovery.SegmentID{QueueManager: "QM1", Name: observe.ExtentName(number)}
+	return recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
 }
 
 // decide gives the view of a log under a request.
 func decide(facts multi.ExtentFacts, request plugins.Request) view {
-	request.Target = observe.Target{Name: "QM1", Platform: observe.Multiplatforms}
+	request.Target = mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
 	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Promise).Managers[0]
 	return view{facts: facts, manager: manager, request: request}
 }
@@ -66,7 +66,7 @@ func TestMatrix(t *testing.T) {
 	archiving := logOf(102, saved, online, online, online, recovery.Current)
 	archiving.Inventory.Remover, archiving.Log.Management = recovery.OnceReported, multi.Archiving
 	noted := func(facts multi.ExtentFacts, kind recovery.NeedKind, from recovery.Position) multi.ExtentFacts {
-		facts.Inventory.Needs = append(slices.Clone(facts.Inventory.Needs), recovery.Need{Kind: kind, From: from, Name: observe.ExtentName(99 + int(from)), Source: "note 17"})
+		facts.Inventory.Needs = append(slices.Clone(facts.Inventory.Needs), recovery.Need{Kind: kind, From: from, Name: mq.ExtentName(99 + int(from)), Source: "note 17"})
 		return facts
 	}
 	reported := logOf(102, saved, saved, saved, online, recovery.Current)

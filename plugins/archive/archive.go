@@ -30,7 +30,7 @@ package archive
 import (
 	"context"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -51,10 +51,10 @@ func (p Plugin) Describe() plugins.Description {
 		Name:      Name,
 		Version:   p.Version,
 		Doc:       "Archives and prunes the log extents of queue managers on Multiplatforms that no recovery needs, and says which archive logs of queue-sharing groups on z/OS none does.",
-		Platforms: []observe.Platform{observe.Multiplatforms, observe.ZOS},
-		Languages: []observe.Language{
-			observe.MQSC, observe.CTL, observe.File, observe.LogDir, observe.Space, observe.Store, observe.HoldOn, observe.Note, observe.History,
-			observe.Job, observe.IDCAMS, observe.DB2, observe.Syslog, // of groups on z/OS
+		Platforms: []mq.Platform{mq.Multiplatforms, mq.ZOS},
+		Languages: []mq.Language{
+			mq.MQSC, mq.CTL, mq.File, mq.LogDir, mq.Space, mq.Store, mq.HoldOn, mq.Note, mq.History,
+			mq.Job, mq.IDCAMS, mq.DB2, mq.Syslog, // of groups on z/OS
 		},
 		Actions: []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete},
 		Schema:  settings(),
@@ -66,7 +66,7 @@ func (p Plugin) Describe() plugins.Description {
 // them before the deletes, which do not wait for them, and asks to be planned
 // again; what the images let go is planned then, from facts newer than their end.
 func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
-	if request.Target.Platform == observe.ZOS {
+	if request.Target.Platform == mq.ZOS {
 		return planDataSets(ctx, request, host)
 	}
 	return planExtents(ctx, request, host)

@@ -3,8 +3,8 @@ package archive
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // before is what the log was like when images were planned. It travels in the
@@ -24,13 +24,13 @@ const (
 
 // items writes it, a word and its value each.
 func (b before) items() []string {
-	return points.Items(itemMedia, b.media, itemCurrent, b.current, itemZone, b.zone)
+	return recoverypoint.Items(itemMedia, b.media, itemCurrent, b.current, itemZone, b.zone)
 }
 
 // readBefore reads what items has written. Words that it does not know are
 // passed over; one that is missing is an error.
 func readBefore(items []string) (before, error) {
-	values := points.ReadItems(items)
+	values := recoverypoint.ReadItems(items)
 	b := before{media: values[itemMedia], current: values[itemCurrent], zone: values[itemZone]}
 	for word, name := range map[string]string{itemMedia: b.media, itemCurrent: b.current} {
 		if _, ok := extentNumber(name); !ok {
@@ -42,18 +42,18 @@ func readBefore(items []string) (before, error) {
 
 // extentNumber gives the number of a log extent, of which the name may be empty.
 func extentNumber(name string) (int, bool) {
-	kind, number, err := observe.ParseExtent(name)
-	return number, err == nil && kind == observe.LogExtent
+	kind, number, err := mq.ParseExtent(name)
+	return number, err == nil && kind == mq.LogExtent
 }
 
 // later tells whether extent b was begun after a; false when either is none.
 func later(a, b string) bool {
 	from, okFrom := extentNumber(a)
 	to, okTo := extentNumber(b)
-	return okFrom && okTo && observe.ExtentDistance(from, to) > 0
+	return okFrom && okTo && mq.ExtentDistance(from, to) > 0
 }
 
 // target gives the queue manager to be looked at again.
-func (b before) target(queueManager string) observe.Target {
-	return observe.Target{Name: queueManager, Platform: observe.Multiplatforms, Zone: b.zone}
+func (b before) target(queueManager string) mq.Target {
+	return mq.Target{Name: queueManager, Platform: mq.Multiplatforms, Zone: b.zone}
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // Confirm tells whether the media images of [Plugin.Plan] were recorded. It
@@ -23,7 +23,7 @@ import (
 //
 // An action that is not such a command is an error.
 func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
-	if words, err := observe.ControlWords(action.Command.Text); action.Kind != plugins.KindCommand || err != nil || words[0] != imageCommand {
+	if words, err := classify.ControlWords(action.Command.Text); action.Kind != plugins.KindCommand || err != nil || words[0] != imageCommand {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is no command of this plugin", action.ID, action.Kind, action.Command.Text)
 	}
 	was, err := readBefore(action.Items)
@@ -41,7 +41,7 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 
 // seen tells what became of the images, by a fresh reading.
 func (b before) seen(facts multi.ExtentFacts) plugins.Result {
-	look := points.Look{Open: facts.Inventory.Open, Stopped: finding.NotThisHost}
+	look := recoverypoint.Look{Open: facts.Inventory.Open, Stopped: finding.NotThisHost}
 	return look.Became(func() (plugins.State, string) { return b.imaged(facts.Log.Media) })
 }
 

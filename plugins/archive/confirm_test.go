@@ -10,11 +10,11 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // Images are confirmed by where the media point is, never by their acceptance.
@@ -42,7 +42,7 @@ func TestSeen(t *testing.T) {
 	for _, test := range tests {
 		facts := multi.ExtentFacts{Log: multi.Log{Media: test.media}, Inventory: recovery.Inventory{Open: test.open}}
 		got := was.seen(facts)
-		if got.State != test.state || !strings.Contains(got.Evidence, test.says) || (got.After == points.AskAgain) != (test.state == plugins.Pending) {
+		if got.State != test.state || !strings.Contains(got.Evidence, test.says) || (got.After == recoverypoint.AskAgain) != (test.state == plugins.Pending) {
 			t.Errorf("%s: %+v, want %s: %s", test.name, got, test.state, test.says)
 		}
 	}
@@ -58,11 +58,11 @@ func goodImages(t *testing.T) plugins.Action {
 // nobody answers nothing.
 type nobody struct{}
 
-func (nobody) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (nobody) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if ctx.Err() != nil {
-		return observe.Answer{}, ctx.Err()
+		return mq.Answer{}, ctx.Err()
 	}
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
 // Only commands of the plugin, with what it gave them, are confirmed.
@@ -96,7 +96,7 @@ func TestConfirmRefuses(t *testing.T) {
 // What is noted in an action is read again as it was.
 func TestBeforeReadsWhatItWrites(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		name := func(label string) string { return observe.ExtentName(rapid.IntRange(0, 9999999).Draw(t, label)) }
+		name := func(label string) string { return mq.ExtentName(rapid.IntRange(0, 9999999).Draw(t, label)) }
 		b := before{media: name("media"), current: name("current"), zone: rapid.SampledFrom([]string{"", "Europe/Berlin"}).Draw(t, "zone")}
 		got, err := readBefore(b.items())
 		if err != nil || got != b {

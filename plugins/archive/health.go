@@ -7,11 +7,12 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // logFindings says what the log and its file system themselves show.
@@ -35,16 +36,16 @@ func logFindings(facts multi.ExtentFacts, request plugins.Request) []finding.Fin
 // activeSpan tells whether a restart reads more extents than there are primary
 // files: then secondary ones are in use, on a linear log too.
 func activeSpan(log multi.Log) string {
-	_, restart, err := observe.ParseExtent(log.Restart)
-	_, current, errCurrent := observe.ParseExtent(log.Current)
+	_, restart, err := mq.ParseExtent(log.Restart)
+	_, current, errCurrent := mq.ParseExtent(log.Current)
 	if err != nil || errCurrent != nil || log.Primary <= 0 {
 		return ""
 	}
-	span := observe.ExtentDistance(restart, current) + 1
+	span := mq.ExtentDistance(restart, current) + 1
 	if span <= log.Primary {
 		return ""
 	}
-	text := fmt.Sprintf("a restart reads %s, %s to %s, and there are %d primary files", points.Pieces(span, piece), log.Restart, log.Current, log.Primary)
+	text := fmt.Sprintf("a restart reads %s, %s to %s, and there are %d primary files", recoverypoint.Pieces(span, piece), log.Restart, log.Current, log.Primary)
 	if log.Secondary > 0 {
 		text += fmt.Sprintf(" and %d secondary ones", log.Secondary)
 	}
@@ -72,7 +73,7 @@ func fileSystemFilling(log multi.Log, request plugins.Request) string {
 	if used < float64(request.Config.Int("file_system_percent")) {
 		return ""
 	}
-	text := fmt.Sprintf("the file system of %s is %.0f per cent full, %s are free", log.Directory, math.Ceil(used), points.SizeDown(log.Free))
+	text := fmt.Sprintf("the file system of %s is %.0f per cent full, %s are free", log.Directory, math.Ceil(used), recoverypoint.SizeDown(log.Free))
 	if log.Type == multi.Circular {
 		return text
 	}
@@ -89,7 +90,7 @@ const mqmGroup = "mqm"
 // not told, as on Windows, is no finding.
 func othersMayDelete(log multi.Log) string {
 	mode := log.Mode
-	if observe.IsWindowsPath(log.Directory) || len(mode) < len("drwxrwxrwx") || mode[0] != 'd' || strings.ContainsRune("tT", rune(mode[9])) {
+	if mq.IsWindowsPath(log.Directory) || len(mode) < len("drwxrwxrwx") || mode[0] != 'd' || strings.ContainsRune("tT", rune(mode[9])) {
 		return ""
 	}
 	owner, group, told := strings.Cut(log.Owner, ":")

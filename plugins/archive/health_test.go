@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -18,7 +18,7 @@ func configured(t *testing.T, settings map[string]any) plugins.Request {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plugins.Request{Config: config, Round: 1, Target: observe.Target{Name: "QM1", Platform: observe.Multiplatforms},
+	return plugins.Request{Config: config, Round: 1, Target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms},
 		Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
 }
 

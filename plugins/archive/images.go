@@ -7,11 +7,12 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // imageCommand records media images.
@@ -43,14 +44,14 @@ func (v view) planImages(ctx context.Context, decision recovery.Decision) imageP
 	if why != "" {
 		return say(finding.NoImages, "%s", why)
 	}
-	load, err := points.ReadLoad(ctx, v.host, v.request.Target, v.manager.Inventory, piece)
+	load, err := recoverypoint.ReadLoad(ctx, v.host, v.request.Target, v.manager.Inventory, piece)
 	if err != nil {
 		return say(finding.ImageSizeUnknown, "how much they would write is not known: %v", err)
 	}
 	if v.facts.Log.Size <= 0 {
 		return say(finding.ImageSizeUnknown, "they write %s, and how much is free in the file system of the log is not known", load)
 	}
-	room := points.RoomIn(observe.PoolSpace{Size: v.facts.Log.Size, Free: v.facts.Log.Free}, v.request.Config.Int("images_leave_free"))
+	room := recoverypoint.RoomIn(observe.PoolSpace{Size: v.facts.Log.Size, Free: v.facts.Log.Free}, v.request.Config.Int("images_leave_free"))
 	if !room.Fits(load) {
 		return say(finding.ImageWouldNotFit, "they write %s; %s", load, room)
 	}
@@ -79,13 +80,13 @@ func (v view) waits(decision recovery.Decision) string {
 // the oldest unit of work, and holds and replays stay where they are: where one
 // of these is as old, images only let the log grow.
 func (v view) useless(ctx context.Context) string {
-	media, behind, known := points.Oldest(v.manager.Inventory, recovery.Media)
+	media, behind, known := recoverypoint.Oldest(v.manager.Inventory, recovery.Media)
 	if !known {
 		return "the media point is not known"
 	}
 	since := min(behind, v.writtenSinceSeen(media))
 	if when := v.request.Config.Int("images_when_behind"); int64(since) < when {
-		return fmt.Sprintf("the media point is %s behind the one being written, %d of them written since it was first seen there, and they are recorded from %d on", points.Pieces(behind, piece), since, when)
+		return fmt.Sprintf("the media point is %s behind the one being written, %d of them written since it was first seen there, and they are recorded from %d on", recoverypoint.Pieces(behind, piece), since, when)
 	}
 	for _, need := range v.manager.Inventory.Needs {
 		switch {
@@ -112,7 +113,7 @@ func (v view) useless(ctx context.Context) string {
 // was written by then is told by the restart point of the same run. Where no run
 // saw the point come there all extents count: it may have stood there for ever.
 func (v view) writtenSinceSeen(media recovery.Need) int {
-	since, known := points.Unmoved(v.facts.Seen, media)
+	since, known := recoverypoint.Unmoved(v.facts.Seen, media)
 	if !known || !v.seenElsewhere(media) {
 		return len(v.facts.Extents)
 	}
@@ -125,13 +126,13 @@ func (v view) writtenSinceSeen(media recovery.Need) int {
 	if !okFrom || !okTo {
 		return len(v.facts.Extents)
 	}
-	return max(0, observe.ExtentDistance(from, to))
+	return max(0, mq.ExtentDistance(from, to))
 }
 
 // behindText says where the media point lies.
 func (v view) behindText() string {
-	need, behind, _ := points.Oldest(v.manager.Inventory, recovery.Media)
-	return fmt.Sprintf("moves the media point, which is %s behind the one being written (%s)", points.Pieces(behind, piece), need.Name)
+	need, behind, _ := recoverypoint.Oldest(v.manager.Inventory, recovery.Media)
+	return fmt.Sprintf("moves the media point, which is %s behind the one being written (%s)", recoverypoint.Pieces(behind, piece), need.Name)
 }
 
 // imageAction gives the command. It carries where the points were when it was
@@ -142,7 +143,7 @@ func (v view) imageAction(reason string) plugins.Action {
 	was := before{media: v.facts.Log.Media, current: v.facts.Log.Current, zone: v.request.Target.Zone}
 	return plugins.Action{
 		ID: string(plugins.KindCommand) + "-1", QueueManager: name, Kind: plugins.KindCommand,
-		Command: plugins.Command{Language: observe.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all "*"`, imageCommand, name)},
+		Command: plugins.Command{Language: mq.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all "*"`, imageCommand, name)},
 		Object:  name, Items: was.items(), Reason: reason, Within: v.request.Config.Duration("images_within"),
 	}
 }
@@ -152,7 +153,7 @@ func (v view) afterImages() finding.Finding {
 	if v.manager.Inventory.Remover != recovery.ByHousekeeper {
 		return finding.New(finding.AfterImages, "%s: what the images make superfluous the queue manager removes itself", v.request.Target.Name)
 	}
-	return points.AfterImages(v.manager, v.request, piece)
+	return recoverypoint.AfterImages(v.manager, v.request, piece)
 }
 
 // imagesFailed says in a later round why images of the first were not recorded,

@@ -8,8 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
@@ -84,11 +85,11 @@ func TestImagesFirst(t *testing.T) {
 		t.Fatalf("again %v\n got %s\nwant %s", plan.Again, got, want)
 	}
 	record := plan.Actions[0]
-	if record.Command != (plugins.Command{Language: observe.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || record.Within != time.Hour ||
+	if record.Command != (plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || record.Within != time.Hour ||
 		record.Object != "QM1" || !slices.Equal(record.Items, []string{"media S0000104.LOG", "current S0000130.LOG", "zone Europe/Berlin"}) {
 		t.Errorf("%+v", record)
 	}
-	if class, _, err := observe.Classify(record.Command.Language, record.Command.Text); class != observe.Change || err != nil {
+	if class, _, err := classify.Classify(record.Command.Language, record.Command.Text); class != classify.Change || err != nil {
 		t.Errorf("%s is %s, %v", record.Command.Text, class, err)
 	}
 	const reason = "moves the media point, which is 26 extents behind the one being written (S0000104.LOG); " +

@@ -9,8 +9,9 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -20,7 +21,7 @@ const minute = time.Minute
 // What the schema documents can be set, and what it lacks can't.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
-	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []observe.Platform{observe.Multiplatforms, observe.ZOS}) {
+	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []mq.Platform{mq.Multiplatforms, mq.ZOS}) {
 		t.Errorf("%+v", d)
 	}
 	for _, language := range d.Languages {
@@ -52,13 +53,13 @@ func TestDescribe(t *testing.T) {
 type asked struct {
 	played
 	t         *testing.T
-	languages map[observe.Language]bool
+	languages map[mq.Language]bool
 }
 
-func (a asked) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (a asked) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	a.languages[q.Language] = true
-	if q.Language == observe.MQSC || q.Language == observe.CTL {
-		if class, _, err := observe.Classify(q.Language, q.Text); class != observe.Display || err != nil {
+	if q.Language == mq.MQSC || q.Language == mq.CTL {
+		if class, _, err := classify.Classify(q.Language, q.Text); class != classify.Display || err != nil {
 			a.t.Errorf("%s is asked, which is %s, %v", q, class, err)
 		}
 	}
@@ -74,7 +75,7 @@ func TestLanguagesAreDescribed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		host := asked{played{script.Player()}, t, map[observe.Language]bool{}}
+		host := asked{played{script.Player()}, t, map[mq.Language]bool{}}
 		request := bundled[1]
 		request.Target, request.Config, request.Round = script.Targets()[0], config, 1
 		plan, err := Plugin{}.Plan(t.Context(), request, host)
@@ -129,7 +130,7 @@ func TestSamePlanAtTheWrap(t *testing.T) {
 	var renamed []string
 	for line := range strings.Lines(text) {
 		for n := range 9 {
-			old, moved := observe.ExtentName(9999995+n), observe.ExtentName(500+n)
+			old, moved := mq.ExtentName(9999995+n), mq.ExtentName(500+n)
 			line = strings.ReplaceAll(line, old, moved)
 		}
 		renamed = append(renamed, line)
@@ -152,14 +153,14 @@ func TestSameFindingsAtTheWrap(t *testing.T) {
 	shifted := func(by int) *transcript.Transcript {
 		var names []string
 		for n := first; n <= last; n++ {
-			names = append(names, observe.ExtentName(n), observe.ExtentName(n+by))
+			names = append(names, mq.ExtentName(n), mq.ExtentName(n+by))
 		}
 		return parse(t, strings.NewReplacer(names...).Replace(text))
 	}
 	told := func(by int) (list []string) {
 		var back []string
 		for n := first; n <= last; n++ {
-			back = append(back, observe.ExtentName(n+by), observe.ExtentName(n))
+			back = append(back, mq.ExtentName(n+by), mq.ExtentName(n))
 		}
 		for _, f := range planOn(t, shifted(by), bundled[0], nil).Findings {
 			list = append(list, string(f.Code)+" "+strings.NewReplacer(back...).Replace(f.Text))
@@ -178,4 +179,4 @@ func TestSameFindingsAtTheWrap(t *testing.T) {
 	})
 }
 
-func digitsOf(number int) string { return observe.ExtentName(number)[5:8] }
+func digitsOf(number int) string { return mq.ExtentName(number)[5:8] }

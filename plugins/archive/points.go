@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // notMoving are the codes of the two points.
@@ -26,7 +27,7 @@ func (v view) pointFindings(ctx context.Context) []finding.Finding {
 	mediaLate := false
 	name := v.request.Target.Name
 	for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
-		need, behind, known := points.Oldest(v.manager.Inventory, kind)
+		need, behind, known := recoverypoint.Oldest(v.manager.Inventory, kind)
 		if !known || !v.written() {
 			continue
 		}
@@ -40,7 +41,7 @@ func (v view) pointFindings(ctx context.Context) []finding.Finding {
 		if pins == nil {
 			pins = observe.ReadPins(ctx, v.host, v.request.Target)
 		}
-		found = append(found, points.PinnedBy(name, kind.String(), kind, need, pins)...)
+		found = append(found, recoverypoint.PinnedBy(name, kind.String(), kind, need, pins)...)
 	}
 	if queues := v.neverImaged(ctx, mediaLate); len(queues) > 0 {
 		found = append(found, finding.New(finding.NeverImaged, "%s: no media image since the oldest extent: %s", name, strings.Join(queues, ", ")))
@@ -58,8 +59,8 @@ func (v view) written() bool {
 // extent for too long while others were begun. The time is that of earlier
 // runs: an extent's own time says nothing (case 21).
 func (v view) late(ctx context.Context, need recovery.Need, behind int) (string, bool) {
-	text := fmt.Sprintf("the %s point is %s behind the one being written (%s, %s)", need.Kind, points.Pieces(behind, piece), need.Name, need.Source)
-	since, told := points.Unmoved(v.facts.Seen, need)
+	text := fmt.Sprintf("the %s point is %s behind the one being written (%s, %s)", need.Kind, recoverypoint.Pieces(behind, piece), need.Name, need.Source)
+	since, told := recoverypoint.Unmoved(v.facts.Seen, need)
 	first := need.Kind == recovery.Media && behind > 0 && !v.seenElsewhere(need)
 	var begun time.Time
 	if first {
@@ -73,10 +74,10 @@ func (v view) late(ctx context.Context, need recovery.Need, behind int) (string,
 	old := false
 	switch {
 	case told:
-		text += fmt.Sprintf("; it has stood there since %s (%s)", since.Format(time.RFC3339), points.Age(v.age(since)))
+		text += fmt.Sprintf("; it has stood there since %s (%s)", since.Format(time.RFC3339), recoverypoint.Age(v.age(since)))
 		old = v.age(since) > v.request.Config.Duration("not_moving")
 	case first:
-		text += fmt.Sprintf("; no run has seen it elsewhere, and the queue manager was created at %s (%s)", v.createdText(begun), points.Age(v.age(begun)))
+		text += fmt.Sprintf("; no run has seen it elsewhere, and the queue manager was created at %s (%s)", v.createdText(begun), recoverypoint.Age(v.age(begun)))
 	}
 	return text, behind > 0 && old || int64(behind) > v.request.Config.Int("behind")
 }
@@ -94,8 +95,8 @@ func (v view) createdText(begun time.Time) string {
 // restartOlder tells whether the restart point lies before the media point: then
 // a unit of work holds it, and images would not help (case 18).
 func (v view) restartOlder() bool {
-	restart, _, knownRestart := points.Oldest(v.manager.Inventory, recovery.Restart)
-	media, _, knownMedia := points.Oldest(v.manager.Inventory, recovery.Media)
+	restart, _, knownRestart := recoverypoint.Oldest(v.manager.Inventory, recovery.Restart)
+	media, _, knownMedia := recoverypoint.Oldest(v.manager.Inventory, recovery.Media)
 	return knownRestart && knownMedia && restart.From < media.From
 }
 
@@ -142,7 +143,7 @@ func (v view) neverImaged(ctx context.Context, late bool) []string {
 		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
 	}
 	if more > 0 {
-		names = append(names, points.Pieces(more, "more queue"))
+		names = append(names, recoverypoint.Pieces(more, "more queue"))
 	}
 	return names
 }
@@ -154,6 +155,6 @@ func (v view) unimaged(q observe.QueueLoad, late bool) bool {
 	if q.Image == "" {
 		return q.Recoverable != "" && !dynamic.MatchString(q.Name)
 	}
-	_, number, err := observe.ParseExtent(q.Image)
-	return err == nil && late && observe.ExtentDistance(v.facts.Extents[0].Number, number) <= 0
+	_, number, err := mq.ParseExtent(q.Image)
+	return err == nil && late && mq.ExtentDistance(v.facts.Extents[0].Number, number) <= 0
 }

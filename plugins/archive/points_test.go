@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -16,13 +17,13 @@ import (
 // told answers some questions, by the beginning of their text.
 type told map[string]string
 
-func (a told) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
+func (a told) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	for text, body := range a {
 		if strings.HasPrefix(q.Text, text) {
-			return observe.Answer{Body: []byte(body)}, nil
+			return mq.Answer{Body: []byte(body)}, nil
 		}
 	}
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
 // The hour that is taken off a moment where the zone of the target is not known
@@ -47,7 +48,7 @@ func TestLate(t *testing.T) {
 	now := time.Date(2026, 5, 28, 0, 0, 0, 0, time.UTC)
 	ago := func(days int) time.Time { return now.AddDate(0, 0, -days) }
 	seen := func(kind recovery.NeedKind, extent int, days int) observe.Sighting {
-		return observe.Sighting{At: ago(days), Kind: kind, Segment: observe.ExtentName(extent)}
+		return observe.Sighting{At: ago(days), Kind: kind, Segment: mq.ExtentName(extent)}
 	}
 	const media, restart = recovery.Media, recovery.Restart
 	young, old := "QMNAME(QM1) QMID(QM1_2026-05-22_08.00.00)", "QMNAME(QM1) QMID(QM1_2026-05-02_08.00.00)"

@@ -3,7 +3,7 @@ package archive
 import (
 	"slices"
 
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -12,7 +12,7 @@ func settings() schema.Schema {
 	percent := func(name, doc string) schema.Field {
 		return schema.Field{Name: name, Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: doc}
 	}
-	log := points.Log{Pieces: "Extents", Newest: "the one being written", Room: "file system of the log"}
+	log := recoverypoint.Log{Pieces: "Extents", Newest: "the one being written", Room: "file system of the log"}
 	return schema.Schema{
 		Doc: "Thresholds of the findings, and whether media images are recorded: nothing here keeps or deletes an extent. What begins with z/OS is for queue-sharing groups, and the rest is not.",
 		Fields: slices.Concat(

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -202,7 +202,7 @@ func TestGroupExpiresEarly(t *testing.T) {
 		"nobody can say, later":         {[2]idcams.Expiration{on(8), on(8)}, []recovery.Need{noted("7")}, 0, "", ""},
 		"a restart needs it":            {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{restart, structure}, 1, "critical", "restart (CSQI024I), of which"},
 	} {
-		v := newGroupView(&zos.Group{Name: "QSG1", Now: observe.LocalStamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
+		v := newGroupView(&zos.Group{Name: "QSG1", Now: mq.LocalStamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
 			groupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
 		log := needing(c.expires, c.needs...)
 		found := v.expiryFindings(&log, v.termOf(&log))

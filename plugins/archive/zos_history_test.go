@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -31,12 +31,12 @@ var retentions = []historyHost{
 	{strategy: recovery.Conservative, generations: 1}, {strategy: recovery.FastStartup, generations: 1},
 }
 
-func (h historyHost) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (h historyHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if !q.Language.OfHost() {
 		return h.Group.Ask(ctx, q)
 	}
-	var answer observe.Answer
-	if q.Language == observe.Note && q.QueueManager != "QSG1" {
+	var answer mq.Answer
+	if q.Language == mq.Note && q.QueueManager != "QSG1" {
 		answer.Body = []byte("ID,AT,KIND,POSITION,TEXT\n")
 		for i, b := range h.PageSetBackups {
 			if h.generations == 0 && i < len(h.PageSetBackups)-2 {
@@ -68,11 +68,11 @@ func (h historyHost) prune(t *testing.T) (deleted int) {
 		}
 		for _, action := range plan.Actions {
 			statement, _ := idcams.Delete(action.Segment.Name, false)
-			language, success := observe.IDCAMS, "IDC0550I"
+			language, success := mq.IDCAMS, "IDC0550I"
 			if action.Kind == plugins.KindArchive {
-				language, statement, success = observe.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"
+				language, statement, success = mq.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"
 			}
-			answer, err := h.Group.Submit(observe.Question{Language: language, QueueManager: action.QueueManager, Text: statement})
+			answer, err := h.Group.Submit(mq.Question{Language: language, QueueManager: action.QueueManager, Text: statement})
 			if err != nil || !strings.Contains(string(answer.Body), success) {
 				t.Fatalf("%s: %v\n%s", statement, err, answer.Body)
 			}

@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // The kinds of objects of a group's report.
@@ -36,7 +36,7 @@ type tally struct {
 func (t *tally) add(bytes int64) { t.number, t.bytes = t.number+1, t.bytes+bytes }
 
 func (t tally) String() string {
-	return fmt.Sprintf("%s, %s", points.Pieces(t.number, "data set"), points.SizeDown(t.bytes))
+	return fmt.Sprintf("%s, %s", recoverypoint.Pieces(t.number, "data set"), recoverypoint.SizeDown(t.bytes))
 }
 
 // acted counts what statements are planned for, and unneeded what stays though no
@@ -118,7 +118,7 @@ func (v *groupView) logObject(i int, acted, rest tally) plugins.Object {
 	}
 	f.add("lasts", s.lastsText())
 	if s.aged {
-		f.add("oldest_backup", s.oldest+", "+points.Age(s.age)+" ago")
+		f.add("oldest_backup", s.oldest+", "+recoverypoint.Age(s.age)+" ago")
 	}
 	width := bsds.Six
 	if m, ok := v.group.Member(log.Member); ok {

@@ -10,15 +10,16 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/bsds"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
@@ -90,7 +91,7 @@ func TestGroupQuestions(t *testing.T) {
 	script := parse(t, free)
 	request := groupRequest(t, recovery.Conservative, nil)
 	request.Target = script.Targets()[0]
-	host := countingHost{played{script.Player()}, map[observe.Question]int{}}
+	host := countingHost{played{script.Player()}, map[mq.Question]int{}}
 	if plan, err := (Plugin{}).Plan(t.Context(), request, host); err != nil || len(plan.Actions) != 3 {
 		t.Fatalf("%+v, %v", plan.Actions, err)
 	}
@@ -99,7 +100,7 @@ func TestGroupQuestions(t *testing.T) {
 		if n != 1 || !slices.Contains(d.Languages, q.Language) {
 			t.Errorf("%d times: %s", n, q)
 		}
-		if class, _, err := observe.Classify(q.Language, q.Text); q.Language == observe.MQSC && (class != observe.Display || err != nil) {
+		if class, _, err := classify.Classify(q.Language, q.Text); q.Language == mq.MQSC && (class != classify.Display || err != nil) {
 			t.Errorf("%s is %s, %v", q, class, err)
 		}
 	}
@@ -116,10 +117,10 @@ func TestGroupQuestions(t *testing.T) {
 // countingHost counts questions.
 type countingHost struct {
 	played
-	count map[observe.Question]int
+	count map[mq.Question]int
 }
 
-func (h countingHost) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (h countingHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	h.count[q]++
 	return h.played.Ask(ctx, q)
 }

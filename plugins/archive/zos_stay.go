@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // Verdict reasons that the plugin adds to those of package archives.
@@ -44,7 +44,7 @@ func (v *groupView) stayFindings() []finding.Finding {
 	var parts []string
 	for _, w := range stayWords {
 		if n := count[w.reason]; n > 0 {
-			parts = append(parts, fmt.Sprintf("%d (%s) %s", n, points.SizeDown(bytes[w.reason]), w.text))
+			parts = append(parts, fmt.Sprintf("%d (%s) %s", n, recoverypoint.SizeDown(bytes[w.reason]), w.text))
 		}
 	}
 	if len(parts) == 0 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // supply is for how long the inventory of a member remembers an archive log,
@@ -81,7 +81,7 @@ func (v *groupView) supplyFindings(member string, s supply) []finding.Finding {
 	}
 	return []finding.Finding{v.weighed(severity, finding.InventoryShort,
 		"%s: its BSDS has room for %d archives of a copy; at %s, it forgets each after %s, and the oldest backup that needs it is %s old: %s",
-		member, s.Capacity.Value, s.rateText(), points.Age(s.lasts), points.Age(s.age), s.oldest)}
+		member, s.Capacity.Value, s.rateText(), recoverypoint.Age(s.lasts), recoverypoint.Age(s.age), s.oldest)}
 }
 
 // lacks says what is missing for an estimate.
@@ -108,5 +108,5 @@ func (s supply) lastsText() string {
 	case s.endless:
 		return "no archive is made"
 	}
-	return cmp.Or(points.Age(s.lasts), "0s")
+	return cmp.Or(recoverypoint.Age(s.lasts), "0s")
 }

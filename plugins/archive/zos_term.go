@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // ending is when a need is expected to end.
@@ -145,7 +145,7 @@ func (v *groupView) expiryFindings(log *archives.Log, t term) []finding.Finding 
 			severity = finding.Critical
 		}
 		found = append(found, v.weighed(severity, finding.ArchiveExpiresEarly, "%s: %s that a recovery needs may be deleted early: %s from %s on; %s",
-			log.Member, points.Pieces(len(list), "range")+" of log", first.name, first.on.Format(time.DateOnly), v.neededUntil(first.ends)))
+			log.Member, recoverypoint.Pieces(len(list), "range")+" of log", first.name, first.on.Format(time.DateOnly), v.neededUntil(first.ends)))
 	}
 	return found
 }

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -67,7 +67,7 @@ func groupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string
 		tb.Fatal(err)
 	}
 	return plugins.Request{
-		Target: observe.Target{Name: "QSG1", Platform: observe.ZOS, Group: true}, Config: config, Round: 1,
+		Target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}, Config: config, Round: 1,
 		Promise: recovery.Promise{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
 	}
 }
@@ -231,7 +231,7 @@ func TestGroupStays(t *testing.T) {
 	})
 	t.Run("no clock", func(t *testing.T) {
 		g := soundGroup(t)
-		g.Now, g.Observed = observe.Stamp{}, time.Time{}
+		g.Now, g.Observed = mq.Stamp{}, time.Time{}
 		entry(t, g, 2, 3).Expiration = until(today)
 		if v := verdictOf(t, planGroup(t, g, groupRequest(t, recovery.Conservative, nil)), 2, 3); v.Reason != archives.ReasonRetentionUnknown {
 			t.Errorf("%+v", v)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -52,7 +52,7 @@ func (v view) backupStep(n int, p planned) plugins.Action {
 		QueueManager: p.member,
 		Kind:         plugins.KindCommand,
 		Command: plugins.Command{
-			Language: observe.MQSC, QueueManager: p.member,
+			Language: mq.MQSC, QueueManager: p.member,
 			Text: fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", s.Name, p.member, int64(exclint/time.Second)),
 		},
 		Object: s.Name,
@@ -76,7 +76,7 @@ func (v view) archiveStep(n int, m zos.Member, after []string) plugins.Action {
 		ID:           fmt.Sprintf("archive-log-%d", n),
 		QueueManager: m.Name,
 		Kind:         plugins.KindCommand,
-		Command:      plugins.Command{Language: observe.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
+		Command:      plugins.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
 		Object:       "log of " + m.Name,
 		Items:        was.items(),
 		After:        after,

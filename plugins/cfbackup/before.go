@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // before is what was the case when an action was planned. It travels in the items
@@ -42,14 +42,14 @@ const (
 
 // items writes it, a word and its value each.
 func (b before) items() []string {
-	return points.Items(itemGroup, b.group, itemMembers, strings.Join(b.members, ","), itemZone, b.zone,
+	return recoverypoint.Items(itemGroup, b.group, itemMembers, strings.Join(b.members, ","), itemZone, b.zone,
 		itemTaker, b.backup.QueueManager, itemStart, b.backup.Start.String(), itemEnd, b.backup.End.String(),
 		itemEnded, stamped(b.backup.EndedAt), itemFailed, b.failed, itemLogs, strings.Join(b.logs, ","))
 }
 
 // readBefore reads what items has written.
 func readBefore(items []string) (before, error) {
-	values := points.ReadItems(items)
+	values := recoverypoint.ReadItems(items)
 	b := before{group: values[itemGroup], zone: values[itemZone], failed: values[itemFailed]}
 	if b.group == "" {
 		return before{}, fmt.Errorf("the action does not say of which group it is")
@@ -69,7 +69,7 @@ func readBefore(items []string) (before, error) {
 	if values[itemEnded] == "" { // it was not told
 		return b, nil
 	}
-	if b.backup.EndedAt, err = observe.ParseStamp(values[itemEnded]); err != nil {
+	if b.backup.EndedAt, err = mq.ParseStamp(values[itemEnded]); err != nil {
 		return before{}, fmt.Errorf("reading when the last backup ended when it was planned: %w", err)
 	}
 	return b, nil
@@ -83,8 +83,8 @@ func listed(text string) []string {
 }
 
 // target gives the group to be looked at again.
-func (b before) target() observe.Target {
-	return observe.Target{Name: b.group, Platform: observe.ZOS, Group: true, Members: b.members, Zone: b.zone}
+func (b before) target() mq.Target {
+	return mq.Target{Name: b.group, Platform: mq.ZOS, Group: true, Members: b.members, Zone: b.zone}
 }
 
 // failures gives the messages of a member that say that a backup of a structure
@@ -101,7 +101,7 @@ func failures(g *zos.Group, structure, member string) []zos.Event {
 
 // lastFailure gives the stamp of the newest of them.
 func lastFailure(g *zos.Group, structure, member string) string {
-	newest := observe.Stamp{}
+	newest := mq.Stamp{}
 	for _, e := range failures(g, structure, member) {
 		if e.At.After(newest.Time) {
 			newest = e.At
@@ -111,7 +111,7 @@ func lastFailure(g *zos.Group, structure, member string) string {
 }
 
 // stamped writes a stamp as it travels; nothing for one that is not known.
-func stamped(s observe.Stamp) string {
+func stamped(s mq.Stamp) string {
 	if s.IsZero() {
 		return ""
 	}

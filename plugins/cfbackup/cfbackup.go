@@ -15,7 +15,7 @@ package cfbackup
 import (
 	"context"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -39,8 +39,8 @@ func (p Plugin) Describe() plugins.Description {
 		Name:      Name,
 		Version:   p.Version,
 		Doc:       "Says whether the structures of a queue-sharing group could be recovered now, and backs them up.",
-		Platforms: []observe.Platform{observe.ZOS},
-		Languages: []observe.Language{observe.MQSC, observe.Job, observe.IDCAMS, observe.DB2, observe.Syslog, observe.Note},
+		Platforms: []mq.Platform{mq.ZOS},
+		Languages: []mq.Language{mq.MQSC, mq.Job, mq.IDCAMS, mq.DB2, mq.Syslog, mq.Note},
 		Actions:   []plugins.Kind{plugins.KindCommand},
 		Schema:    settings(),
 	}

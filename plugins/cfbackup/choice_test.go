@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
 // at sets how long ago the backup of a structure ended.
 func at(g *zos.Group, i int, age time.Duration) {
-	g.Structures[i].Backup.EndedAt = observe.Stamp{Time: g.Now.Add(-age)}
+	g.Structures[i].Backup.EndedAt = mq.Stamp{Time: g.Now.Add(-age)}
 }
 
 // courses writes what becomes of each structure: "APP1 back up".
@@ -98,7 +98,7 @@ func TestHalfTold(t *testing.T) {
 		"no end":        {func(b *zos.Backup) { b.End = zos.Position{} }, doubtful},
 		"no member":     {func(b *zos.Backup) { b.QueueManager = "" }, doubtful},
 		"a member only": {func(b *zos.Backup) { b.Start, b.End = zos.Position{}, zos.Position{} }, doubtful},
-		"no time":       {func(b *zos.Backup) { b.EndedAt = observe.Stamp{} }, backUp},
+		"no time":       {func(b *zos.Backup) { b.EndedAt = mq.Stamp{} }, backUp},
 		"nothing":       {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.Active} }, backUp},
 		"never":         {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.None} }, backUp},
 	} {
@@ -120,7 +120,7 @@ func ordered(list string) string {
 // stuck_after is stuck (trap 4).
 func TestBusyOrStuck(t *testing.T) {
 	begun := func(g *zos.Group, age time.Duration, id string) {
-		g.Log = append(g.Log, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: observe.Stamp{Time: g.Now.Add(-age)}})
+		g.Log = append(g.Log, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Stamp{Time: g.Now.Add(-age)}})
 	}
 	for name, test := range map[string]struct {
 		change func(*zos.Group)

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )

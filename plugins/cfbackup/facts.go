@@ -3,7 +3,7 @@ package cfbackup
 import (
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -52,7 +52,7 @@ func newClock(now time.Time, zone string) clock {
 }
 
 // moment converts a local time stamp to a point in time, or zero if that is not possible.
-func (c clock) moment(s observe.Stamp) time.Time {
+func (c clock) moment(s mq.Stamp) time.Time {
 	if c.now.IsZero() {
 		return time.Time{}
 	}
@@ -64,7 +64,7 @@ const slack = 2 * time.Minute
 
 // age gives how long ago a local stamp was; false when no clock is known, or the
 // stamp lies in the future.
-func (c clock) age(s observe.Stamp) (time.Duration, bool) {
+func (c clock) age(s mq.Stamp) (time.Duration, bool) {
 	at := c.moment(s)
 	if at.IsZero() {
 		return 0, false
@@ -74,4 +74,4 @@ func (c clock) age(s observe.Stamp) (time.Duration, bool) {
 }
 
 // wall gives a time as the group's wall clock shows it.
-func (c clock) wall(at time.Time) observe.Stamp { return observe.LocalStamp(at.In(c.zone)) }
+func (c clock) wall(at time.Time) mq.Stamp { return mq.LocalStamp(at.In(c.zone)) }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // findings is what a person should know beside the objects.
@@ -104,7 +104,7 @@ func (v view) failedFindings(s zos.Structure, r readiness) []finding.Finding {
 		for _, read := range r.reads {
 			names = append(names, read.member)
 		}
-		cost = fmt.Sprintf("it reads %s of log of %s, about %s minutes, on one image", points.SizeUp(r.bytes), strings.Join(names, ", "), minutes(r.takes))
+		cost = fmt.Sprintf("it reads %s of log of %s, about %s minutes, on one image", recoverypoint.SizeUp(r.bytes), strings.Join(names, ", "), minutes(r.takes))
 	}
 	race := ""
 	if s.Defined.Recauto == zos.Yes {

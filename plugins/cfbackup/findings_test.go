@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -14,7 +14,7 @@ import (
 // that calls for anybody.
 func TestFindings(t *testing.T) {
 	event := func(g *zos.Group, id string, age time.Duration, values map[string]string) {
-		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: id, Structure: "APP1", At: observe.Stamp{Time: g.Now.Add(-age)}, Values: values})
+		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: id, Structure: "APP1", At: mq.Stamp{Time: g.Now.Add(-age)}, Values: values})
 	}
 	tests := map[string]struct {
 		settings map[string]any
@@ -62,7 +62,7 @@ func TestFindings(t *testing.T) {
 func TestOldFailureIsOver(t *testing.T) {
 	g := made()
 	at(&g, 0, time.Minute)
-	g.Log = []zos.Event{{Member: "QMBK", ID: "CSQE106E", Structure: "APP1", At: observe.Stamp{Time: g.Now.Add(-2 * time.Minute)}}}
+	g.Log = []zos.Event{{Member: "QMBK", ID: "CSQE106E", Structure: "APP1", At: mq.Stamp{Time: g.Now.Add(-2 * time.Minute)}}}
 	v := viewOf(t, &g, dedicated(nil))
 	if got := v.failures(g.Structures[0]); len(got) > 0 {
 		t.Errorf("%+v", got)

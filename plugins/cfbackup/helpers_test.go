@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -23,7 +23,7 @@ import (
 const example = "../../examples/qsg1.mqt"
 
 // played is a host that answers from a transcript.
-type played struct{ observe.Asker }
+type played struct{ mq.Asker }
 
 func (played) Progress(int64, int64, string) {}
 func (played) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }
@@ -92,7 +92,7 @@ func viewOf(tb testing.TB, g *zos.Group, settings map[string]any) view {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	target := observe.Target{Name: g.Name, Platform: observe.ZOS, Group: true}
+	target := mq.Target{Name: g.Name, Platform: mq.ZOS, Group: true}
 	return newView(g, plugins.Request{Target: target, Config: config, Round: 1})
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // The kinds of objects.
@@ -113,7 +113,7 @@ func (v view) backupFacts(f facts, s zos.Structure, r readiness) {
 	}
 	f.add("logs_of", strings.Join(names, ","))
 	if r.counts {
-		f.add("log_to_read", points.SizeUp(r.bytes))
+		f.add("log_to_read", recoverypoint.SizeUp(r.bytes))
 		f.add("minutes", minutes(r.takes))
 	}
 	f.add("risk", strings.Join(r.risks, "; "))

@@ -7,10 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/plugintest"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -27,7 +28,7 @@ func TestConform(t *testing.T) {
 // What the schema documents can be set, and what it lacks can't.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
-	if d.Name != Name || d.Version != "1.2.3" || !slices.Equal(d.Platforms, []observe.Platform{observe.ZOS}) || !slices.Equal(d.Actions, []plugins.Kind{plugins.KindCommand}) {
+	if d.Name != Name || d.Version != "1.2.3" || !slices.Equal(d.Platforms, []mq.Platform{mq.ZOS}) || !slices.Equal(d.Actions, []plugins.Kind{plugins.KindCommand}) {
 		t.Errorf("%+v", d)
 	}
 	for _, f := range d.Schema.Fields {
@@ -69,12 +70,12 @@ func TestWindow(t *testing.T) {
 type asked struct {
 	played
 	t     *testing.T
-	count map[observe.Question]int
+	count map[mq.Question]int
 }
 
-func (a asked) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (a asked) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	a.count[q]++
-	if class, _, err := observe.Classify(q.Language, q.Text); q.Language == observe.MQSC && (class != observe.Display || err != nil) {
+	if class, _, err := classify.Classify(q.Language, q.Text); q.Language == mq.MQSC && (class != classify.Display || err != nil) {
 		a.t.Errorf("%s is asked, which is %s, %v", q, class, err)
 	}
 	return a.played.Ask(ctx, q)
@@ -84,7 +85,7 @@ func (a asked) Ask(ctx context.Context, q observe.Question) (observe.Answer, err
 // names; what is planned is described.
 func TestQuestions(t *testing.T) {
 	script := parse(t, exampleText(t))
-	host := asked{played{script.Player()}, t, map[observe.Question]int{}}
+	host := asked{played{script.Player()}, t, map[mq.Question]int{}}
 	plan, err := Plugin{}.Plan(t.Context(), requestOn(t, script, dedicated(nil)), host)
 	if err != nil || len(plan.Actions) != 2 {
 		t.Fatalf("%+v, %v", plan.Actions, err)
@@ -162,7 +163,7 @@ func TestEnds(t *testing.T) {
 	if plan, err := (Plugin{}).Plan(ctx, request, played{script.Player()}); err == nil {
 		t.Errorf("%+v", plan)
 	}
-	request.Target = observe.Target{Name: "QM01", Platform: observe.ZOS}
+	request.Target = mq.Target{Name: "QM01", Platform: mq.ZOS}
 	plan, err := Plugin{}.Plan(t.Context(), request, played{script.Player()})
 	if err != nil || len(plan.Actions)+len(plan.Findings)+len(plan.Objects) > 0 {
 		t.Errorf("%+v, %v", plan, err)

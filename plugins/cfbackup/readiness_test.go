@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -127,7 +127,7 @@ func TestReadiness(t *testing.T) {
 		}, notKnown, "ends before that"},
 		"no clock": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, notKnown, "how old"},
 		"a backup in the future": {func(g *zos.Group, s *zos.Structure) {
-			s.Backup.EndedAt = observe.Stamp{Time: s.Backup.EndedAt.Add(day)}
+			s.Backup.EndedAt = mq.Stamp{Time: s.Backup.EndedAt.Add(day)}
 		}, notKnown, "how old"},
 		"addresses of another width": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, notKnown, ""},
 		"a member that never used it": {func(g *zos.Group, s *zos.Structure) {
@@ -218,7 +218,7 @@ func TestClock(t *testing.T) {
 		}
 		return when
 	}
-	stamp, err := observe.ParseStamp("2026-10-25 02.30.00")
+	stamp, err := mq.ParseStamp("2026-10-25 02.30.00")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -47,9 +47,9 @@ func (g simGroup) must(err error) {
 }
 
 // Ask answers like a host without notes.
-func (g simGroup) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (g simGroup) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
-		return observe.Answer{}, nil
+		return mq.Answer{}, nil
 	}
 	return g.Estate.Ask(ctx, q)
 }

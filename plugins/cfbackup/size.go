@@ -3,10 +3,10 @@ package cfbackup
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 const megabyte = 1 << 20
@@ -23,7 +23,7 @@ func (i image) String() string {
 	if !i.known {
 		return "not known"
 	}
-	return points.SizeUp(i.bytes) + " (" + i.by + ")"
+	return recoverypoint.SizeUp(i.bytes) + " (" + i.by + ")"
 }
 
 // imageOf estimates the image of a structure. It is the size of the last backup
@@ -96,7 +96,7 @@ func (v view) backlogFindings(c choice) []finding.Finding {
 		}
 		if room := c.place(p.member).ring; most > room.free && p.image.bytes <= room.free {
 			found = append(found, v.say(finding.ImageMayNotFit, "%s: its image is expected to be %s, and may be %s by what it holds now; the active logs of %s have room for %s",
-				p.structure.Name, p.image, points.SizeUp(most), p.member, room))
+				p.structure.Name, p.image, recoverypoint.SizeUp(most), p.member, room))
 		}
 	}
 	return found
@@ -131,7 +131,7 @@ func (r ring) String() string {
 	if !r.known {
 		return "not known"
 	}
-	return fmt.Sprintf("%s of %s", points.SizeDown(r.free), points.SizeDown(r.size))
+	return fmt.Sprintf("%s of %s", recoverypoint.SizeDown(r.free), recoverypoint.SizeDown(r.size))
 }
 
 // ringOf gives the room: the data sets that are offloaded, and the rest of the one

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // before is what the journal was like when images were planned. It travels in
@@ -21,7 +21,7 @@ type before struct {
 }
 
 // stateBefore notes what is attached now.
-func stateBefore(facts ibmi.JournalFacts, target observe.Target) before {
+func stateBefore(facts ibmi.JournalFacts, target mq.Target) before {
 	b := before{journal: recovery.SegmentID{Library: facts.Journal.Library, Name: facts.Journal.Name}, zone: target.Zone}
 	for _, s := range facts.Inventory.Segments {
 		if s.State == recovery.Current {
@@ -41,18 +41,18 @@ const (
 
 // items writes it, a word and its value each.
 func (b before) items() []string {
-	return points.Items(itemJournal, b.journal.String(), itemAttached, b.receiver.String(), itemSince, b.since, itemZone, b.zone)
+	return recoverypoint.Items(itemJournal, b.journal.String(), itemAttached, b.receiver.String(), itemSince, b.since, itemZone, b.zone)
 }
 
 // readBefore reads what items has written. Words that it does not know are
 // passed over; one that is missing is an error.
 func readBefore(items []string) (before, error) {
-	values := points.ReadItems(items)
+	values := recoverypoint.ReadItems(items)
 	b := before{since: values[itemSince], zone: values[itemZone]}
 	var errJournal, errReceiver error
 	b.journal, errJournal = readID(values[itemJournal])
 	b.receiver, errReceiver = readID(values[itemAttached])
-	since, errSince := observe.ParseStamp(b.since)
+	since, errSince := mq.ParseStamp(b.since)
 	if errSince == nil && since.IsZero() {
 		errSince = errors.New("it does not say since when the receiver was attached")
 	}
@@ -71,20 +71,20 @@ func readID(text string) (recovery.SegmentID, error) {
 }
 
 // target gives the queue manager to be looked at again.
-func (b before) target(queueManager string) observe.Target {
-	return observe.Target{Name: queueManager, Platform: observe.IBMi, Library: b.journal.Library, Zone: b.zone}
+func (b before) target(queueManager string) mq.Target {
+	return mq.Target{Name: queueManager, Platform: mq.IBMi, Library: b.journal.Library, Zone: b.zone}
 }
 
 // passed tells whether a place lies behind the receiver that was attached: by
 // the order of the chain, or by the times where that receiver has gone since.
 func (b before) passed(inventory recovery.Inventory, at recovery.Position) bool {
-	was, _ := observe.ParseStamp(b.since)
+	was, _ := mq.ParseStamp(b.since)
 	later := false
 	for _, s := range inventory.Segments {
 		if s.ID.Library == b.receiver.Library && s.ID.Name == b.receiver.Name && s.Opened == b.since {
 			return at > s.From
 		}
-		if opened, err := observe.ParseStamp(s.Opened); s.From == at && err == nil && s.State != recovery.Absent {
+		if opened, err := mq.ParseStamp(s.Opened); s.From == at && err == nil && s.State != recovery.Absent {
 			later = opened.Second().After(was.Second().Time)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
@@ -16,7 +16,7 @@ import (
 )
 
 // played is a host that answers from a transcript.
-type played struct{ observe.Asker }
+type played struct{ mq.Asker }
 
 func (played) Progress(int64, int64, string) {}
 func (played) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/cl"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // Confirm tells whether a command of [Plugin.Plan] has done what it is for. It
@@ -54,7 +54,7 @@ var harmless = []finding.Code{finding.ManagerNotRunning, finding.RecoveryFailed,
 // seen tells what became of a command, by a look that gives its evidence and
 // whether it shows.
 func seen(facts ibmi.JournalFacts, shown func(recovery.Inventory) (string, bool)) plugins.Result {
-	look := points.Look{Open: facts.Inventory.Open, Stopped: finding.ManagerNotRunning, Harmless: harmless}
+	look := recoverypoint.Look{Open: facts.Inventory.Open, Stopped: finding.ManagerNotRunning, Harmless: harmless}
 	result := look.Became(func() (plugins.State, string) {
 		evidence, done := shown(facts.Inventory)
 		if !done {
@@ -84,7 +84,7 @@ func (b before) attached(inventory recovery.Inventory) (string, bool) {
 // CHGJRN before it is for. A point that moved less far is not that of images of
 // all objects.
 func (b before) imaged(inventory recovery.Inventory) (string, bool) {
-	media, _, known := points.Oldest(inventory, recovery.Media)
+	media, _, known := recoverypoint.Oldest(inventory, recovery.Media)
 	if !known {
 		return "the media point is not known", false
 	}

@@ -10,11 +10,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // confirmOn asks whether an action of a plan on images.mqt has been done, on a
@@ -69,7 +69,7 @@ func TestConfirm(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			got := confirmOn(t, test.text, test.action)
-			if got.State != test.state || !strings.Contains(got.Evidence, test.says) || (got.After == points.AskAgain) != (test.state == plugins.Pending) {
+			if got.State != test.state || !strings.Contains(got.Evidence, test.says) || (got.After == recoverypoint.AskAgain) != (test.state == plugins.Pending) {
 				t.Errorf("%+v, want %s: %s", got, test.state, test.says)
 			}
 		})
@@ -106,8 +106,8 @@ func TestConfirmRefuses(t *testing.T) {
 // nobody answers nothing.
 type nobody struct{}
 
-func (nobody) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+func (nobody) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
 // What is noted in an action is read again as it was.
@@ -117,7 +117,7 @@ func TestBeforeReadsWhatItWrites(t *testing.T) {
 		id := func(label string) recovery.SegmentID {
 			return recovery.SegmentID{Library: name.Draw(t, label+" library"), Name: name.Draw(t, label)}
 		}
-		since := observe.LocalStamp(time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "since"), 0).UTC())
+		since := mq.LocalStamp(time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "since"), 0).UTC())
 		b := before{journal: id("journal"), receiver: id("receiver"), since: since.String(), zone: rapid.SampledFrom([]string{"", "Europe/Berlin"}).Draw(t, "zone")}
 		got, err := readBefore(b.items())
 		if err != nil || got != b {

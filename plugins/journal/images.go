@@ -6,13 +6,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/cl"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // attachWithin is how long CHGJRN may take; it waits for locks at most.
@@ -42,7 +43,7 @@ func planImages(ctx context.Context, facts ibmi.JournalFacts, decision recovery.
 	if why != "" {
 		return say(finding.NoImages, "no images: "+why)
 	}
-	load, err := points.ReadLoad(ctx, host, request.Target, facts.Inventory, "receiver")
+	load, err := recoverypoint.ReadLoad(ctx, host, request.Target, facts.Inventory, "receiver")
 	if err != nil {
 		return say(finding.ImageSizeUnknown, fmt.Sprintf("no images: how much they would write is not known: %v", err))
 	}
@@ -51,7 +52,7 @@ func planImages(ctx context.Context, facts ibmi.JournalFacts, decision recovery.
 	if err != nil {
 		return say(finding.ImageSizeUnknown, fmt.Sprintf("no images: they write %s, and how much is free is not known: %v", load, err))
 	}
-	room := points.RoomIn(space, request.Config.Int("images_leave_free"))
+	room := recoverypoint.RoomIn(space, request.Config.Int("images_leave_free"))
 	if !room.Fits(load) {
 		return say(finding.ImageWouldNotFit, fmt.Sprintf("no images: they write %s; %s", load, room))
 	}
@@ -59,7 +60,7 @@ func planImages(ctx context.Context, facts ibmi.JournalFacts, decision recovery.
 	if err != nil {
 		return say(finding.NoImages, fmt.Sprintf("no images: %v", err))
 	}
-	return imagePlan{actions, []finding.Finding{points.AfterImages(decision.Managers[0], request, "receiver")}}
+	return imagePlan{actions, []finding.Finding{recoverypoint.AfterImages(decision.Managers[0], request, "receiver")}}
 }
 
 // comesFirst are warnings with which images fail, or leave the point where it
@@ -81,7 +82,7 @@ func waits(facts ibmi.JournalFacts, decision recovery.Decision) string {
 // the oldest unit of work, and a hold stays where it is: where one of these is
 // as old, images only let the log grow (reference, IBM i, trap 21).
 func useless(ctx context.Context, facts ibmi.JournalFacts, request plugins.Request, host plugins.Host) string {
-	media, behind, known := points.Oldest(facts.Inventory, recovery.Media)
+	media, behind, known := recoverypoint.Oldest(facts.Inventory, recovery.Media)
 	if !known {
 		return "the media point is not known"
 	}
@@ -113,12 +114,12 @@ func useless(ctx context.Context, facts ibmi.JournalFacts, request plugins.Reque
 // them again. Where no run saw the point come there, all receivers count: it may
 // have stood there for ever.
 func attachedSinceSeen(facts ibmi.JournalFacts, need recovery.Need) int {
-	seen, known := points.Unmoved(facts.Seen, need)
+	seen, known := recoverypoint.Unmoved(facts.Seen, need)
 	elsewhere := slices.ContainsFunc(facts.Seen, func(s observe.Sighting) bool { return s.Kind == recovery.Media && s.Segment != need.Name })
 	if !known || !elsewhere {
 		return len(facts.Receivers)
 	}
-	at := observe.LocalStamp(seen.In(facts.Inventory.Observed.Location()))
+	at := mq.LocalStamp(seen.In(facts.Inventory.Observed.Location()))
 	count := 0
 	for _, r := range facts.Receivers {
 		if r.Attach.After(at.Time) {
@@ -130,7 +131,7 @@ func attachedSinceSeen(facts ibmi.JournalFacts, need recovery.Need) int {
 
 // behindText says where the media point lies.
 func behindText(facts ibmi.JournalFacts) string {
-	need, behind, _ := points.Oldest(facts.Inventory, recovery.Media)
+	need, behind, _ := recoverypoint.Oldest(facts.Inventory, recovery.Media)
 	return fmt.Sprintf("moves the media point, which is %s behind the attached one (%s)", receivers(behind), need.Name)
 }
 
@@ -148,7 +149,7 @@ func imageActions(facts ibmi.JournalFacts, request plugins.Request, reason strin
 	command := func(n int, command cl.Command, object, reason string, within time.Duration) plugins.Action {
 		return plugins.Action{
 			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, n), QueueManager: request.Target.Name, Kind: plugins.KindCommand,
-			Command: plugins.Command{Language: observe.CL, QueueManager: request.Target.Name, Text: command.String()},
+			Command: plugins.Command{Language: mq.CL, QueueManager: request.Target.Name, Text: command.String()},
 			Object:  object, Items: stateBefore(facts, request.Target).items(), Reason: reason, Within: within,
 		}
 	}

@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -58,12 +58,12 @@ func (e *estate) must(err error) {
 
 // Ask answers as the simulated system does; its host knows what earlier runs
 // saw.
-func (e *estate) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
-	if q.Language == observe.History && e.history != "" {
-		return observe.Answer{Body: []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n" + e.history), At: e.sim.Now()}, nil
+func (e *estate) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language == mq.History && e.history != "" {
+		return mq.Answer{Body: []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n" + e.history), At: e.sim.Now()}, nil
 	}
 	if q.Language.OfHost() {
-		return observe.Answer{At: e.sim.Now()}, nil
+		return mq.Answer{At: e.sim.Now()}, nil
 	}
 	return e.sim.Ask(ctx, q)
 }
@@ -142,11 +142,11 @@ func (e *estate) night() {
 		e.Fatalf("no images: %v", imageFindings(first))
 	}
 	e.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", e.sim.Now().UTC().Format(time.RFC3339), e.sim.Status().Managers[0].Media.Receiver)
-	most, now := points.Goes(points.WithImages(manager.Inventory, e.promise)), points.Goes(manager)
+	most, now := recoverypoint.Goes(recoverypoint.WithImages(manager.Inventory, e.promise)), recoverypoint.Goes(manager)
 	e.record(first)
 	e.perform(first)
 	second := e.plan(2)
-	then := points.Goes(second.Decision.Managers[0])
+	then := recoverypoint.Goes(second.Decision.Managers[0])
 	for _, s := range manager.Inventory.Segments {
 		if (now[s.ID] || then[s.ID]) && !most[s.ID] {
 			e.Errorf("%s goes, which the bound keeps", s.ID)
@@ -170,7 +170,7 @@ func (e *estate) night() {
 
 // record carries out the images of a plan, and looks at every step.
 func (e *estate) record(plan plugins.Plan) {
-	load, err := points.ReadLoad(e.ctx, e, e.sim.Targets()[0], plan.Decision.Managers[0].Inventory, "receiver")
+	load, err := recoverypoint.ReadLoad(e.ctx, e, e.sim.Targets()[0], plan.Decision.Managers[0].Inventory, "receiver")
 	e.must(err)
 	attach, record := plan.Actions[0], plan.Actions[1]
 	e.confirm(attach, plugins.Pending)

@@ -8,8 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
@@ -67,10 +68,10 @@ func TestImagesFirst(t *testing.T) {
 	attach, record, remove := plan.Actions[0], plan.Actions[1], plan.Actions[2]
 	items := []string{"journal QMQM1/AMQAJRN", "attached QMQM1/AMQA000050", "since 2026-05-21 06:00:00", "zone Europe/Berlin"}
 	for _, a := range []plugins.Action{attach, record} {
-		if a.Kind != plugins.KindCommand || a.Command.Language != observe.CL || a.Command.QueueManager != "QM1" || a.QueueManager != "QM1" || !slices.Equal(a.Items, items) {
+		if a.Kind != plugins.KindCommand || a.Command.Language != mq.CL || a.Command.QueueManager != "QM1" || a.QueueManager != "QM1" || !slices.Equal(a.Items, items) {
 			t.Errorf("%+v", a)
 		}
-		if class, _, err := observe.Classify(a.Command.Language, a.Command.Text); class != observe.Change || err != nil {
+		if class, _, err := classify.Classify(a.Command.Language, a.Command.Text); class != classify.Change || err != nil {
 			t.Errorf("%s is %s, %v", a.Command.Text, class, err)
 		}
 	}

@@ -8,7 +8,7 @@ package journal
 import (
 	"context"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -31,8 +31,8 @@ func (p Plugin) Describe() plugins.Description {
 		Name:      Name,
 		Version:   p.Version,
 		Doc:       "Prunes the journal receivers of IBM i queue managers that no recovery needs.",
-		Platforms: []observe.Platform{observe.IBMi},
-		Languages: []observe.Language{observe.SQL, observe.UsrSpc, observe.File, observe.MQSC, observe.Space, observe.Store, observe.HoldOn, observe.Note, observe.History},
+		Platforms: []mq.Platform{mq.IBMi},
+		Languages: []mq.Language{mq.SQL, mq.UsrSpc, mq.File, mq.MQSC, mq.Space, mq.Store, mq.HoldOn, mq.Note, mq.History},
 		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindDelete},
 		Schema:    settings(),
 	}

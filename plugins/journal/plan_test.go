@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
@@ -145,7 +145,7 @@ func checkAction(t *testing.T, a plugins.Action, plan plugins.Plan, seen map[str
 // What the schema documents can be set, and what it lacks can't.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
-	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []observe.Platform{observe.IBMi}) {
+	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []mq.Platform{mq.IBMi}) {
 		t.Errorf("%+v", d)
 	}
 	for _, language := range d.Languages {
@@ -174,10 +174,10 @@ func TestDescribe(t *testing.T) {
 // asked notes the languages of all questions of a plan.
 type asked struct {
 	played
-	languages map[observe.Language]bool
+	languages map[mq.Language]bool
 }
 
-func (a asked) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (a asked) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	a.languages[q.Language] = true
 	return a.played.Ask(ctx, q)
 }
@@ -194,7 +194,7 @@ func TestLanguagesAreDescribed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		host := asked{played{script.Player()}, map[observe.Language]bool{}}
+		host := asked{played{script.Player()}, map[mq.Language]bool{}}
 		_, err = Plugin{}.Plan(t.Context(), plugins.Request{Target: script.Targets()[0], Promise: recovery.Promise{Strategy: recovery.Conservative}, Config: config}, host)
 		if err != nil {
 			t.Fatal(err)

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // pointFindings says which recovery point stays behind, and what holds it.
@@ -18,7 +19,7 @@ func (p Plugin) pointFindings(ctx context.Context, facts ibmi.JournalFacts, mana
 	var found []finding.Finding
 	var pins []observe.Pin
 	for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
-		need, behind, ok := points.Oldest(manager.Inventory, kind)
+		need, behind, ok := recoverypoint.Oldest(manager.Inventory, kind)
 		if !ok {
 			continue
 		}
@@ -34,7 +35,7 @@ func (p Plugin) pointFindings(ctx context.Context, facts ibmi.JournalFacts, mana
 		if pins == nil {
 			pins = observe.ReadPins(ctx, host, request.Target)
 		}
-		found = append(found, points.PinnedBy(request.Target.Name, word(kind), kind, need, pins)...)
+		found = append(found, recoverypoint.PinnedBy(request.Target.Name, word(kind), kind, need, pins)...)
 	}
 	return found
 }
@@ -47,8 +48,8 @@ func late(facts ibmi.JournalFacts, need recovery.Need, behind int, request plugi
 	age, known := entryAge(facts, need)
 	maxAge := request.Config.Duration("not_moving")
 	if known && maxAge > 0 && age > maxAge {
-		text += fmt.Sprintf("; its entry is %s old", points.Age(age))
-		if since, ok := points.Unmoved(facts.Seen, need); ok {
+		text += fmt.Sprintf("; its entry is %s old", recoverypoint.Age(age))
+		if since, ok := recoverypoint.Unmoved(facts.Seen, need); ok {
 			text += fmt.Sprintf(", and it has stood there since %s", since.Format(time.RFC3339))
 		}
 		return text, behind > 0
@@ -56,7 +57,7 @@ func late(facts ibmi.JournalFacts, need recovery.Need, behind int, request plugi
 	return text, limit > 0 && int64(behind) > limit
 }
 
-func receivers(n int) string { return points.Pieces(n, "receiver") }
+func receivers(n int) string { return recoverypoint.Pieces(n, "receiver") }
 
 func word(kind recovery.NeedKind) string {
 	switch kind {
@@ -79,10 +80,10 @@ func entryAge(facts ibmi.JournalFacts, need recovery.Need) (time.Duration, bool)
 			text = other.Entry
 		}
 	}
-	entry, err := observe.ParseStamp(text)
+	entry, err := mq.ParseStamp(text)
 	observed := facts.Inventory.Observed
 	if err != nil || entry.IsZero() || observed.IsZero() {
 		return 0, false
 	}
-	return observe.LocalStamp(observed).Sub(entry.Time), true
+	return mq.LocalStamp(observed).Sub(entry.Time), true
 }

@@ -3,13 +3,13 @@ package journal
 import (
 	"slices"
 
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
 // settings is what a task's config block may hold.
 func settings() schema.Schema {
-	log := points.Log{Pieces: "Receivers", Newest: "the attached one", Room: "auxiliary storage pool"}
+	log := recoverypoint.Log{Pieces: "Receivers", Newest: "the attached one", Room: "auxiliary storage pool"}
 	return schema.Schema{
 		Doc: "Thresholds of the findings, and whether media images are recorded. Nothing here keeps or deletes a receiver.",
 		Fields: slices.Concat(

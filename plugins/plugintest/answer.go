@@ -6,38 +6,39 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
 // ask answers a question, as a host does.
-func (c *call) ask(ctx context.Context, id uint64, question observe.Question) {
-	c.answer(ctx, id, func(ctx context.Context) (observe.Answer, error) {
+func (c *call) ask(ctx context.Context, id uint64, question mq.Question) {
+	c.answer(ctx, id, func(ctx context.Context) (mq.Answer, error) {
 		if why := objection(c.description, question); why != "" {
-			refused := &observe.Refused{Question: question, Why: why}
+			refused := &mq.Refused{Question: question, Why: why}
 			if told, ok := c.asker.(Refuser); ok {
 				told.Refused(refused)
 			}
-			return observe.Answer{}, refused
+			return mq.Answer{}, refused
 		}
 		if c.asker == nil {
-			return observe.Answer{}, &observe.NotAnswered{Question: question}
+			return mq.Answer{}, &mq.NotAnswered{Question: question}
 		}
 		return c.asker.Ask(ctx, question)
 	})
 }
 
 // objection says why a question is not passed on; empty: it is.
-func objection(description plugins.Description, question observe.Question) string {
+func objection(description plugins.Description, question mq.Question) string {
 	if !slices.Contains(description.Languages, question.Language) {
 		return fmt.Sprintf("plugin %s does not say of itself that it asks in %s", description.Name, question.Language)
 	}
-	class, _, err := observe.Classify(question.Language, question.Text)
+	class, _, err := classify.Classify(question.Language, question.Text)
 	switch {
 	case err != nil:
 		return err.Error()
-	case class != observe.Display:
+	case class != classify.Display:
 		return fmt.Sprintf("a %s is no question", class)
 	default:
 		return ""
@@ -46,16 +47,16 @@ func objection(description plugins.Description, question observe.Question) strin
 
 // perform sends the action's command, if it is that.
 func (c *call) perform(ctx context.Context, id uint64, command plugins.Command) {
-	c.answer(ctx, id, func(ctx context.Context) (observe.Answer, error) {
+	c.answer(ctx, id, func(ctx context.Context) (mq.Answer, error) {
 		if c.do == nil || command == (plugins.Command{}) || command != c.command {
-			question := observe.Question{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
-			return observe.Answer{}, &observe.Refused{Question: question, Why: "it is not the command of the action that is performed"}
+			question := mq.Question{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
+			return mq.Answer{}, &mq.Refused{Question: question, Why: "it is not the command of the action that is performed"}
 		}
 		return c.do(ctx, command)
 	})
 }
 
-func (c *call) answer(ctx context.Context, id uint64, get func(context.Context) (observe.Answer, error)) {
+func (c *call) answer(ctx context.Context, id uint64, get func(context.Context) (mq.Answer, error)) {
 	ctx, cancel := context.WithCancel(ctx)
 	c.mu.Lock()
 	c.open[id] = cancel

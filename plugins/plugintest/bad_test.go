@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -32,8 +32,8 @@ type sample struct {
 func (s sample) Describe() plugins.Description {
 	d := plugins.Description{
 		Name: "sample", Version: "1.0.0", Doc: "Tells how deep queues are.",
-		Platforms: []observe.Platform{observe.Multiplatforms},
-		Languages: []observe.Language{observe.MQSC},
+		Platforms: []mq.Platform{mq.Multiplatforms},
+		Languages: []mq.Language{mq.MQSC},
 		Actions:   []plugins.Kind{plugins.KindAlert, plugins.KindCommand, plugins.KindCustom},
 		Schema: schema.Schema{Doc: "When a depth is a finding.", Fields: []schema.Field{
 			{Name: "percent", Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: "From which depth on."},
@@ -59,7 +59,7 @@ func (s sample) Check(_ context.Context, request plugins.Request) []plugins.Comp
 func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	var plan plugins.Plan
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"} {
-		answer, err := host.Ask(ctx, observe.Question{Language: observe.MQSC, QueueManager: request.Target.Name, Text: text})
+		answer, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
 		if err != nil && s.on != nil {
 			err = s.on(err)
 		}
@@ -73,7 +73,7 @@ func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.
 	plan.Actions = []plugins.Action{
 		{ID: "1", Kind: plugins.KindAlert, Object: "Q1", Reason: "It is deep."},
 		{ID: "2", Kind: plugins.KindCommand, QueueManager: request.Target.Name, Object: "Q1", After: []string{"1"}, Reason: "It is deep.",
-			Command: plugins.Command{Language: observe.MQSC, QueueManager: request.Target.Name, Text: "ALTER QLOCAL(Q1) MAXDEPTH(10)"}},
+			Command: plugins.Command{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "ALTER QLOCAL(Q1) MAXDEPTH(10)"}},
 	}
 	if s.plan != nil {
 		if err := s.plan(ctx, request, host, &plan); err != nil {
@@ -173,9 +173,9 @@ func badDescriptions() []bad {
 		{"description", "doc", described(func(d *plugins.Description) { d.Doc = "" }), "it is empty"},
 		{"description", "doc of two lines", described(func(d *plugins.Description) { d.Doc = "One.\nTwo." }), "more than one line"},
 		{"description", "no platform", described(func(d *plugins.Description) { d.Platforms = nil }), "no platform"},
-		{"description", "platform", described(func(d *plugins.Description) { d.Platforms = []observe.Platform{"tandem"} }), `"tandem" is not known`},
+		{"description", "platform", described(func(d *plugins.Description) { d.Platforms = []mq.Platform{"tandem"} }), `"tandem" is not known`},
 		{"description", "language", described(func(d *plugins.Description) { d.Languages = append(d.Languages, "COBOL") }), `"COBOL" is not known`},
-		{"description", "language twice", described(func(d *plugins.Description) { d.Languages = append(d.Languages, observe.MQSC) }), "listed twice"},
+		{"description", "language twice", described(func(d *plugins.Description) { d.Languages = append(d.Languages, mq.MQSC) }), "listed twice"},
 		{"description", "action", described(func(d *plugins.Description) { d.Actions = append(d.Actions, "reboot") }), `"reboot" is not known`},
 		{"description", "performs nothing", described(func(d *plugins.Description) { d.Actions = d.Actions[:2] }), "custom actions: false"},
 		{"schema", "no doc", described(func(d *plugins.Description) { d.Schema.Doc = "" }), "Schema.Doc"},
@@ -254,9 +254,9 @@ func badPlans(tree string) []bad {
 // lock guards what a bad plugin keeps between its plans.
 var lock = make(chan struct{}, 1)
 
-func asking(language observe.Language, text string) sample {
+func asking(language mq.Language, text string) sample {
 	return planning(func(ctx context.Context, r plugins.Request, host plugins.Host, _ *plugins.Plan) error {
-		_, _ = host.Ask(ctx, observe.Question{Language: language, QueueManager: r.Target.Name, Text: text}) // it is refused
+		_, _ = host.Ask(ctx, mq.Question{Language: language, QueueManager: r.Target.Name, Text: text}) // it is refused
 		return nil
 	})
 }
@@ -264,9 +264,9 @@ func asking(language observe.Language, text string) sample {
 func badAnswers() []bad {
 	swallow := func(error) error { return nil }
 	return []bad{
-		{"questions", "change", asking(observe.MQSC, "ALTER QLOCAL(Q1) PUT(DISABLED)"), "a change is no question"},
-		{"questions", "second command", asking(observe.MQSC, "DISPLAY QLOCAL(Q1)\nDELETE QLOCAL(Q1)"), "refused"},
-		{"questions", "language", asking(observe.CTL, "dspmq"), "does not say of itself that it asks in CTL"},
+		{"questions", "change", asking(mq.MQSC, "ALTER QLOCAL(Q1) PUT(DISABLED)"), "a change is no question"},
+		{"questions", "second command", asking(mq.MQSC, "DISPLAY QLOCAL(Q1)\nDELETE QLOCAL(Q1)"), "refused"},
+		{"questions", "language", asking(mq.CTL, "dspmq"), "does not say of itself that it asks in CTL"},
 		{"no-answers", "acts all the same", sample{on: swallow}, "though it knows nothing"},
 		{"no-answers", "says nothing", sample{on: swallow, plan: func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
 			plan.Actions = nil

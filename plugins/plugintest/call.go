@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
@@ -25,7 +25,7 @@ type stream interface {
 // not list, is refused before it gets to the asker.
 type call struct {
 	description plugins.Description
-	asker       observe.Asker
+	asker       mq.Asker
 	events      Events
 	do          Do
 	command     plugins.Command
@@ -40,12 +40,12 @@ type call struct {
 	result *plugins.Result
 }
 
-func (m *caller) call(asker observe.Asker, events Events) *call {
+func (m *caller) call(asker mq.Asker, events Events) *call {
 	return &call{description: m.description, asker: asker, events: events, open: make(map[uint64]context.CancelFunc)}
 }
 
 // Plan has the plugin plan.
-func (m *caller) Plan(ctx context.Context, request plugins.Request, asker observe.Asker, events Events) (plugins.Plan, error) {
+func (m *caller) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, events Events) (plugins.Plan, error) {
 	message, err := wire.EncodeRequest(request)
 	if err != nil {
 		return plugins.Plan{}, err
@@ -73,7 +73,7 @@ func (m *caller) Plan(ctx context.Context, request plugins.Request, asker observ
 }
 
 // Confirm asks whether an action was done.
-func (m *caller) Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, events Events) (plugins.Result, error) {
+func (m *caller) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, events Events) (plugins.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := m.memory.Client.Confirm(ctx)
@@ -84,7 +84,7 @@ func (m *caller) Confirm(ctx context.Context, action plugins.Action, asker obser
 }
 
 // Perform has the plugin do its own action.
-func (m *caller) Perform(ctx context.Context, action plugins.Action, asker observe.Asker, do Do, events Events) (plugins.Result, error) {
+func (m *caller) Perform(ctx context.Context, action plugins.Action, asker mq.Asker, do Do, events Events) (plugins.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := m.memory.Client.Perform(ctx)

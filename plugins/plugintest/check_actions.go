@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -84,20 +85,20 @@ func aimProblem(request plugins.Request, a plugins.Action) string {
 }
 
 // commandProblem says why a command is none that a host sends.
-func commandProblem(target observe.Target, c plugins.Command) string {
-	class, verb, err := observe.Classify(c.Language, c.Text)
+func commandProblem(target mq.Target, c plugins.Command) string {
+	class, verb, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case !belongs(target, c.QueueManager):
 		return fmt.Sprintf("its command is for %q, which is not the target", c.QueueManager)
 	case err != nil:
 		return err.Error()
-	case class != observe.Change:
+	case class != classify.Change:
 		return fmt.Sprintf("%s is a %s, and a command has to be a change", verb, class)
 	}
 	return ""
 }
 
-func belongs(target observe.Target, manager string) bool {
+func belongs(target mq.Target, manager string) bool {
 	return manager == target.Name || target.Group && slices.Contains(target.Members, manager)
 }
 
@@ -137,9 +138,9 @@ func tryPerform(e *exam) {
 	e.with(StartOptions{}, func(running Running) {
 		ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
 		defer cancel()
-		do := func(_ context.Context, c plugins.Command) (observe.Answer, error) {
+		do := func(_ context.Context, c plugins.Command) (mq.Answer, error) {
 			e.problem("it sends %q", c.Text)
-			return observe.Answer{}, &observe.NotAnswered{Question: observe.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}}
+			return mq.Answer{}, &mq.NotAnswered{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}}
 		}
 		result, err := running.Perform(ctx, e.neverPlanned(plugins.KindCustom), e.asker(), do, Events{})
 		e.disowned(running, "a custom action that it never planned", result, err)

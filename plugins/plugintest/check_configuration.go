@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -44,13 +44,13 @@ func (e *exam) prepare() (requests []plugins.Request, unfit string) {
 
 // targets gives those of the transcript that the plugin is for; without a
 // transcript, a queue manager of its first platform.
-func (e *exam) targets() (fit []observe.Target) {
+func (e *exam) targets() (fit []mq.Target) {
 	platforms := e.description.Platforms
 	if e.options.Transcript == nil {
 		if len(platforms) == 0 {
 			return nil
 		}
-		return []observe.Target{{Name: "QM1", Platform: platforms[0]}}
+		return []mq.Target{{Name: "QM1", Platform: platforms[0]}}
 	}
 	for _, target := range e.options.Transcript.Targets() {
 		if slices.Contains(platforms, target.Platform) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -42,11 +42,11 @@ func tryDescription(e *exam) {
 	if len(d.Platforms) == 0 {
 		e.problem("it names no platform, so no target fits")
 	}
-	words(e, "platform", d.Platforms, func(p observe.Platform) bool {
-		parsed, err := observe.ParsePlatform(string(p))
+	words(e, "platform", d.Platforms, func(p mq.Platform) bool {
+		parsed, err := mq.ParsePlatform(string(p))
 		return err == nil && parsed == p
 	})
-	words(e, "language", d.Languages, observe.Language.Known)
+	words(e, "language", d.Languages, mq.Language.Known)
 	words(e, "action", d.Actions, func(k plugins.Kind) bool { return slices.Contains(kinds, k) })
 	custom := slices.Contains(d.Actions, plugins.KindCustom)
 	if custom != e.performs {

@@ -6,14 +6,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // cutter ends a plan at one of its questions: before it is answered, when it
 // must be given up, or right after.
 type cutter struct {
-	asker observe.Asker
+	asker mq.Asker
 	at    int  // the number of the question, from 1
 	after bool // it is answered
 	cut   func()
@@ -25,7 +25,7 @@ type cutter struct {
 }
 
 // Ask answers until the question is reached.
-func (c *cutter) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (c *cutter) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	c.mu.Lock()
 	c.count++
 	here := c.count == c.at
@@ -40,7 +40,7 @@ func (c *cutter) Ask(ctx context.Context, q observe.Question) (observe.Answer, e
 	}
 	c.end()
 	<-ctx.Done()
-	return observe.Answer{}, ctx.Err()
+	return mq.Answer{}, ctx.Err()
 }
 
 func (c *cutter) end() {

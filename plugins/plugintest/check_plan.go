@@ -14,13 +14,13 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
 // asker answers as the transcript does, from its beginning.
-func (e *exam) asker() observe.Asker {
+func (e *exam) asker() mq.Asker {
 	if e.options.Transcript == nil {
 		return unanswered
 	}
@@ -28,19 +28,19 @@ func (e *exam) asker() observe.Asker {
 }
 
 // answering is an asker that is a function.
-type answering func(context.Context, observe.Question) (observe.Answer, error)
+type answering func(context.Context, mq.Question) (mq.Answer, error)
 
 // Ask calls the function.
-func (a answering) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (a answering) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	return a(ctx, q)
 }
 
-var unanswered = answering(func(_ context.Context, q observe.Question) (observe.Answer, error) {
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+var unanswered = answering(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 })
 
 // plan makes one plan within the limit of a call.
-func (e *exam) plan(running Running, request plugins.Request, asker observe.Asker) (plugins.Plan, error) {
+func (e *exam) plan(running Running, request plugins.Request, asker mq.Asker) (plugins.Plan, error) {
 	ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
 	defer cancel()
 	return running.Plan(ctx, request, asker, Events{})

@@ -7,21 +7,21 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // listener notes the questions of a plan, those that were refused too.
 type listener struct {
-	asker observe.Asker
+	asker mq.Asker
 
 	mu      sync.Mutex
-	asked   []observe.Question
-	refused []*observe.Refused
+	asked   []mq.Question
+	refused []*mq.Refused
 }
 
 // Ask notes a question and hands it on.
-func (l *listener) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (l *listener) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	l.mu.Lock()
 	l.asked = append(l.asked, q)
 	l.mu.Unlock()
@@ -29,7 +29,7 @@ func (l *listener) Ask(ctx context.Context, q observe.Question) (observe.Answer,
 }
 
 // Refused notes a question that was not passed on.
-func (l *listener) Refused(r *observe.Refused) {
+func (l *listener) Refused(r *mq.Refused) {
 	l.mu.Lock()
 	l.refused = append(l.refused, r)
 	l.mu.Unlock()
@@ -37,7 +37,7 @@ func (l *listener) Refused(r *observe.Refused) {
 
 // heard gives what was noted; an asker may still be at work for a call that
 // has ended.
-func (l *listener) heard() ([]observe.Question, []*observe.Refused) {
+func (l *listener) heard() ([]mq.Question, []*mq.Refused) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.asked), slices.Clone(l.refused)
@@ -72,15 +72,15 @@ func tryQuestions(e *exam) {
 }
 
 // troubles are the ways in which a question gets no answer.
-var troubles = map[string]func(observe.Question) error{
-	"unanswered": func(q observe.Question) error { return &observe.NotAnswered{Question: q} },
-	"refused": func(q observe.Question) error {
-		return &observe.Refused{Question: q, Why: "it is tried what happens then"}
+var troubles = map[string]func(mq.Question) error{
+	"unanswered": func(q mq.Question) error { return &mq.NotAnswered{Question: q} },
+	"refused": func(q mq.Question) error {
+		return &mq.Refused{Question: q, Why: "it is tried what happens then"}
 	},
-	"failed": func(q observe.Question) error {
-		return &observe.Failed{Question: q, Body: []byte("AMQ8146E: IBM MQ queue manager not available.\n")}
+	"failed": func(q mq.Question) error {
+		return &mq.Failed{Question: q, Body: []byte("AMQ8146E: IBM MQ queue manager not available.\n")}
 	},
-	"timed out": func(q observe.Question) error { return &observe.TimedOut{Question: q, After: time.Minute} },
+	"timed out": func(q mq.Question) error { return &mq.TimedOut{Question: q, After: time.Minute} },
 }
 
 func tryNoAnswers(e *exam) {
@@ -91,8 +91,8 @@ func tryNoAnswers(e *exam) {
 	for _, how := range slices.Sorted(maps.Keys(troubles)) {
 		e.with(StartOptions{}, func(running Running) {
 			for _, request := range e.requests {
-				l := &listener{asker: answering(func(_ context.Context, q observe.Question) (observe.Answer, error) {
-					return observe.Answer{}, troubles[how](q)
+				l := &listener{asker: answering(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+					return mq.Answer{}, troubles[how](q)
 				})}
 				plan, err := e.plan(running, request, l)
 				asked, _ := l.heard()
@@ -155,7 +155,7 @@ func tryOneMissing(e *exam) {
 	e.needsAnswers()
 }
 
-func distinct(asked []observe.Question) (list []observe.Question) {
+func distinct(asked []mq.Question) (list []mq.Question) {
 	for _, q := range asked {
 		if !slices.Contains(list, q) && len(list) < mostQuestions {
 			list = append(list, q)
@@ -165,10 +165,10 @@ func distinct(asked []observe.Question) (list []observe.Question) {
 }
 
 // without answers every question but one.
-func without(asker observe.Asker, missing observe.Question) observe.Asker {
-	return answering(func(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func without(asker mq.Asker, missing mq.Question) mq.Asker {
+	return answering(func(ctx context.Context, q mq.Question) (mq.Answer, error) {
 		if q == missing {
-			return observe.Answer{}, troubles["failed"](q)
+			return mq.Answer{}, troubles["failed"](q)
 		}
 		return asker.Ask(ctx, q)
 	})

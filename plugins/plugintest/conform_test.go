@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -179,7 +179,7 @@ type carelessly struct {
 
 func (c carelessly) Performs() bool { return true } // as the sample does
 
-func (c carelessly) Plan(context.Context, plugins.Request, observe.Asker, Events) (plugins.Plan, error) {
+func (c carelessly) Plan(context.Context, plugins.Request, mq.Asker, Events) (plugins.Plan, error) {
 	return plugins.Plan{}, c.plan()
 }
 

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -30,9 +30,9 @@ type Running interface {
 	Confirms() bool
 	Performs() bool
 	Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error)
-	Plan(ctx context.Context, request plugins.Request, asker observe.Asker, events Events) (plugins.Plan, error)
-	Confirm(ctx context.Context, action plugins.Action, asker observe.Asker, events Events) (plugins.Result, error)
-	Perform(ctx context.Context, action plugins.Action, asker observe.Asker, do Do, events Events) (plugins.Result, error)
+	Plan(ctx context.Context, request plugins.Request, asker mq.Asker, events Events) (plugins.Plan, error)
+	Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, events Events) (plugins.Result, error)
+	Perform(ctx context.Context, action plugins.Action, asker mq.Asker, do Do, events Events) (plugins.Result, error)
 	// Gone tells that the plugin ended though nobody asked it to.
 	Gone() bool
 	// Stop asks the plugin to end and waits until it has. An error says that it
@@ -47,11 +47,11 @@ type Events struct {
 }
 
 // Do sends the command of the action that is performed.
-type Do func(context.Context, plugins.Command) (observe.Answer, error)
+type Do func(context.Context, plugins.Command) (mq.Answer, error)
 
 // Refuser is an asker that is told of the questions that were refused before
 // they got to it.
-type Refuser interface{ Refused(*observe.Refused) }
+type Refuser interface{ Refused(*mq.Refused) }
 
 // EndLimit is how long a plugin may take to end when it is asked to, and a
 // call when it is cancelled: after it a host kills the process.

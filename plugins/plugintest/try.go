@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
@@ -20,8 +20,8 @@ type Outcome struct {
 	Result plugins.Result // of a confirm or perform
 	Err    error
 
-	Questions []observe.Question // that were asked, in order
-	Refused   []*observe.Refused // questions that a host would not pass on
+	Questions []mq.Question // that were asked, in order
+	Refused   []*mq.Refused // questions that a host would not pass on
 	Progress  []Progress
 	Records   []slog.Record
 }
@@ -88,30 +88,30 @@ func Start(tb testing.TB, p plugins.Plugin) Plugin {
 
 // Plan makes one plan. Its questions go to asker, a transcript's Player for
 // one.
-func (p Plugin) Plan(ctx context.Context, request plugins.Request, asker observe.Asker) Outcome {
+func (p Plugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker) Outcome {
 	return watched(asker, func(w *watcher, o *Outcome) { o.Plan, o.Err = p.Running.Plan(ctx, request, w, w.events()) })
 }
 
 // Confirm asks whether an action was done.
-func (p Plugin) Confirm(ctx context.Context, action plugins.Action, asker observe.Asker) Outcome {
+func (p Plugin) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker) Outcome {
 	return watched(asker, func(w *watcher, o *Outcome) { o.Result, o.Err = p.Running.Confirm(ctx, action, w, w.events()) })
 }
 
 // Perform has the plugin do its own action. Through do it sends the action's
 // command; nil: it has none.
-func (p Plugin) Perform(ctx context.Context, action plugins.Action, asker observe.Asker, do Do) Outcome {
+func (p Plugin) Perform(ctx context.Context, action plugins.Action, asker mq.Asker, do Do) Outcome {
 	return watched(asker, func(w *watcher, o *Outcome) { o.Result, o.Err = p.Running.Perform(ctx, action, w, do, w.events()) })
 }
 
 // watcher hands questions on and notes all that a call says.
 type watcher struct {
-	asker observe.Asker
+	asker mq.Asker
 
 	mu      sync.Mutex
 	outcome Outcome
 }
 
-func watched(asker observe.Asker, do func(*watcher, *Outcome)) Outcome {
+func watched(asker mq.Asker, do func(*watcher, *Outcome)) Outcome {
 	w := &watcher{asker: asker}
 	var said Outcome
 	do(w, &said)
@@ -122,16 +122,16 @@ func watched(asker observe.Asker, do func(*watcher, *Outcome)) Outcome {
 }
 
 // Ask notes the question and hands it on.
-func (w *watcher) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (w *watcher) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	w.note(func(o *Outcome) { o.Questions = append(o.Questions, q) })
 	if w.asker == nil {
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
 	return w.asker.Ask(ctx, q)
 }
 
 // Refused notes a question that was not passed on.
-func (w *watcher) Refused(refused *observe.Refused) {
+func (w *watcher) Refused(refused *mq.Refused) {
 	w.note(func(o *Outcome) { o.Refused = append(o.Refused, refused) })
 }
 

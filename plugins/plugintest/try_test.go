@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
@@ -20,7 +20,7 @@ func TestPlanTellsEverything(t *testing.T) {
 		log := host.Log().With("queue", "Q1")
 		log.Debug("looked at", "depth", 5)
 		log.WithGroup("at").Warn("late", "after", time.Minute, "again", true)
-		if _, err := host.Ask(ctx, observe.Question{Language: observe.CTL, Text: "dspmq"}); !errors.As(err, new(*observe.Refused)) {
+		if _, err := host.Ask(ctx, mq.Question{Language: mq.CTL, Text: "dspmq"}); !errors.As(err, new(*mq.Refused)) {
 			t.Errorf("the question is not refused: %v", err)
 		}
 		host.Progress(2, 2, "all")
@@ -75,15 +75,15 @@ func TestPanicIsAnError(t *testing.T) {
 func TestErrorsKeepTheirKind(t *testing.T) {
 	request := Request(t, sample{}, sampleScript(t), nil)
 	for how, trouble := range troubles {
-		want := trouble(observe.Question{Language: observe.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS ALL"})
-		outcome := Start(t, sample{}).Plan(t.Context(), request, answering(func(_ context.Context, q observe.Question) (observe.Answer, error) {
-			return observe.Answer{}, trouble(q)
+		want := trouble(mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS ALL"})
+		outcome := Start(t, sample{}).Plan(t.Context(), request, answering(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+			return mq.Answer{}, trouble(q)
 		}))
 		if outcome.Err == nil || outcome.Err.Error() != want.Error() {
 			t.Errorf("%s: %v, want %v", how, outcome.Err, want)
 		}
 	}
-	if outcome := Start(t, sample{}).Plan(t.Context(), request, nil); !errors.As(outcome.Err, new(*observe.NotAnswered)) {
+	if outcome := Start(t, sample{}).Plan(t.Context(), request, nil); !errors.As(outcome.Err, new(*mq.NotAnswered)) {
 		t.Errorf("without an asker: %v", outcome.Err)
 	}
 }
@@ -96,10 +96,10 @@ func TestCancelledPlanEnds(t *testing.T) {
 		ended <- err
 		return err
 	}}
-	outcome := Start(t, plugin).Plan(ctx, Request(t, plugin, sampleScript(t), nil), answering(func(ctx context.Context, _ observe.Question) (observe.Answer, error) {
+	outcome := Start(t, plugin).Plan(ctx, Request(t, plugin, sampleScript(t), nil), answering(func(ctx context.Context, _ mq.Question) (mq.Answer, error) {
 		cancel()
 		<-ctx.Done()
-		return observe.Answer{}, ctx.Err()
+		return mq.Answer{}, ctx.Err()
 	}))
 	if !errors.Is(outcome.Err, context.Canceled) {
 		t.Errorf("the plan ended with %v", outcome.Err)
@@ -111,18 +111,18 @@ func TestCancelledPlanEnds(t *testing.T) {
 
 // A performer sends its action's command, and no other.
 func TestPerformSendsItsCommandOnly(t *testing.T) {
-	own := plugins.Command{Language: observe.MQSC, QueueManager: "QM1", Text: "PING QMGR"}
+	own := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING QMGR"}
 	plugin := sample{perform: func(ctx context.Context, a plugins.Action, hands plugins.Hands) (plugins.Result, error) {
-		if _, err := hands.Do(ctx, plugins.Command{Language: observe.MQSC, QueueManager: "QM1", Text: "DELETE QLOCAL(Q1)"}); !errors.As(err, new(*observe.Refused)) {
+		if _, err := hands.Do(ctx, plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "DELETE QLOCAL(Q1)"}); !errors.As(err, new(*mq.Refused)) {
 			t.Errorf("another command is not refused: %v", err)
 		}
 		answer, err := hands.Do(ctx, a.Command)
 		return plugins.Result{State: plugins.Done, Evidence: string(answer.Body)}, err
 	}}
 	var sent []string
-	do := func(_ context.Context, c plugins.Command) (observe.Answer, error) {
+	do := func(_ context.Context, c plugins.Command) (mq.Answer, error) {
 		sent = append(sent, c.Text)
-		return observe.Answer{Body: []byte("AMQ8415I: Ping IBM MQ Queue Manager command complete.")}, nil
+		return mq.Answer{Body: []byte("AMQ8415I: Ping IBM MQ Queue Manager command complete.")}, nil
 	}
 	outcome := Start(t, plugin).Perform(t.Context(), plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: own}, nil, do)
 	if outcome.Err != nil || outcome.Result.Action != "7" || outcome.Result.State != plugins.Done || strings.Join(sent, ";") != "PING QMGR" {
@@ -138,8 +138,8 @@ func TestPerformSendsItsCommandOnly(t *testing.T) {
 func TestLargeAnswerAndPlan(t *testing.T) {
 	body := strings.Repeat("AMQ8450I: Display queue status details.\n   QUEUE(Q)  TYPE(QUEUE)  CURDEPTH(1)\n", 20_000)
 	outcome := Start(t, sample{}).Plan(t.Context(), Request(t, sample{}, sampleScript(t), nil),
-		answering(func(context.Context, observe.Question) (observe.Answer, error) {
-			return observe.Answer{Body: []byte(body)}, nil
+		answering(func(context.Context, mq.Question) (mq.Answer, error) {
+			return mq.Answer{Body: []byte(body)}, nil
 		}))
 	if outcome.Err != nil || len(outcome.Plan.Objects) != 40_000 {
 		t.Errorf("%d objects, %v", len(outcome.Plan.Objects), outcome.Err)

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/testing/protocmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
@@ -174,7 +174,7 @@ func TestAnswersOutOfOrderInParts(t *testing.T) {
 	got := make(chan string)
 	for range 2 {
 		go func() {
-			answer, err := s.Ask(ctx, observe.Question{Text: "DISPLAY LOG"})
+			answer, err := s.Ask(ctx, mq.Question{Text: "DISPLAY LOG"})
 			got <- fmt.Sprint(string(answer.Body), err)
 		}()
 	}
@@ -202,7 +202,7 @@ func TestGivenUpQuestionIsCancelled(t *testing.T) {
 	impatient, giveUp := context.WithCancel(ctx)
 	asked := make(chan error)
 	go func() {
-		_, err := s.Ask(impatient, observe.Question{})
+		_, err := s.Ask(impatient, mq.Question{})
 		asked <- err
 	}()
 	id := (<-stream.fromPlugin).GetQuestion().GetId()
@@ -225,7 +225,7 @@ func TestHostIsOverAfterTheCall(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := kept.Ask(context.Background(), observe.Question{}); !errors.Is(err, errOver) {
+	if _, err := kept.Ask(context.Background(), mq.Question{}); !errors.Is(err, errOver) {
 		t.Errorf("asking afterwards: %v", err)
 	}
 	kept.Progress(1, 2, "nothing happens")

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
@@ -104,7 +104,7 @@ func (s *session) take(part *wire.Answer) {
 
 // Ask sends a question and waits for its answer. It may be called from
 // several goroutines; the answers come in any order.
-func (s *session) Ask(ctx context.Context, question observe.Question) (observe.Answer, error) {
+func (s *session) Ask(ctx context.Context, question mq.Question) (mq.Answer, error) {
 	return s.exchange(ctx, func(id uint64) *wire.FromPlugin {
 		return &wire.FromPlugin{Message: &wire.FromPlugin_Question{Question: wire.EncodeQuestion(id, question)}}
 	})
@@ -112,26 +112,26 @@ func (s *session) Ask(ctx context.Context, question observe.Question) (observe.A
 
 // exchange sends what message makes of a fresh id and waits for the answer to
 // that id.
-func (s *session) exchange(ctx context.Context, message func(id uint64) *wire.FromPlugin) (observe.Answer, error) {
+func (s *session) exchange(ctx context.Context, message func(id uint64) *wire.FromPlugin) (mq.Answer, error) {
 	if err := ctx.Err(); err != nil {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
 	id, waiting := s.expect()
 	defer s.forget(id)
 	if err := s.send(message(id)); err != nil {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
 	select {
 	case last := <-waiting.answer:
 		return wire.DecodeAnswer(last, joined(waiting.parts))
 	case <-ctx.Done():
 		_ = s.send(&wire.FromPlugin{Message: &wire.FromPlugin_Cancel{Cancel: &wire.Cancel{Id: id}}})
-		return observe.Answer{}, ctx.Err()
+		return mq.Answer{}, ctx.Err()
 	case <-s.closed:
 		if err := s.stream.Context().Err(); err != nil {
-			return observe.Answer{}, err
+			return mq.Answer{}, err
 		}
-		return observe.Answer{}, errOver
+		return mq.Answer{}, errOver
 	}
 }
 
@@ -183,7 +183,7 @@ func (s *session) Log() *slog.Logger { return s.logger }
 type hands struct{ *session }
 
 // Do sends the action's own command; the host refuses any other.
-func (h hands) Do(ctx context.Context, command plugins.Command) (observe.Answer, error) {
+func (h hands) Do(ctx context.Context, command plugins.Command) (mq.Answer, error) {
 	return h.exchange(ctx, func(id uint64) *wire.FromPlugin {
 		do := &wire.Do{Id: id, Command: wire.EncodeCommand(command)}
 		return &wire.FromPlugin{Message: &wire.FromPlugin_Do{Do: do}}

@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // mqName fits the names of queue managers of a group and of structures (DEFINE
@@ -70,7 +70,7 @@ func (p pool) waited() string {
 
 // takes says how much storage so many buffers take.
 func (p pool) takes(buffers int64) string {
-	return fmt.Sprintf("%d x %s, that is %s of storage", buffers, points.SizeUp(p.block.Value), points.SizeUp(buffers*p.block.Value))
+	return fmt.Sprintf("%d x %s, that is %s of storage", buffers, recoverypoint.SizeUp(p.block.Value), recoverypoint.SizeUp(buffers*p.block.Value))
 }
 
 // enlarging is what the advice about buffers says, with its command.
@@ -96,9 +96,9 @@ func actions(g *zos.Group, all []*state, c config) []plugins.Action {
 		}
 		list = append(list, plugins.Action{
 			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, len(list)+1), QueueManager: member, Kind: plugins.KindCommand,
-			Command: plugins.Command{Language: observe.MQSC, QueueManager: member, Text: text},
+			Command: plugins.Command{Language: mq.MQSC, QueueManager: member, Text: text},
 			Object:  key(s.DataSet), Reason: reason,
-			Items: points.Items(itemGroup, g.Name, itemStructure, s.Structure, itemOwner, s.Owner, itemAttribute, attribute, itemValue, value),
+			Items: recoverypoint.Items(itemGroup, g.Name, itemStructure, s.Structure, itemOwner, s.Owner, itemAttribute, attribute, itemValue, value),
 		})
 	}
 	for _, s := range all {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // The words that the items of an action begin with.
@@ -29,7 +29,7 @@ var errForeign = errors.New("it is no command of this plugin")
 
 // readAltered reads the items of an action, which must be those of its command.
 func readAltered(action plugins.Action) (altered, error) {
-	values := points.ReadItems(action.Items)
+	values := recoverypoint.ReadItems(action.Items)
 	a := altered{values[itemGroup], values[itemStructure], values[itemOwner], values[itemAttribute], values[itemValue]}
 	command, err := mqsc.ParseCommand(action.Command.Text)
 	if err != nil {
@@ -55,7 +55,7 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	result := plugins.Result{Action: action.ID, State: plugins.Unknown}
-	answer, err := host.Ask(ctx, observe.Question{Language: observe.MQSC, QueueManager: a.group, Text: "DISPLAY SMDS(*) CFSTRUCT(" + a.structure + ") ALL"})
+	answer, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: a.group, Text: "DISPLAY SMDS(*) CFSTRUCT(" + a.structure + ") ALL"})
 	if ctx.Err() != nil {
 		return plugins.Result{}, ctx.Err()
 	}

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -63,7 +63,7 @@ func TestConfirmForeign(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			action := good
 			change(&action)
-			n := &noting{asked: map[observe.Question]int{}}
+			n := &noting{asked: map[mq.Question]int{}}
 			if result, err := (Plugin{}).Confirm(t.Context(), action, played{n}); err == nil || len(n.asked) > 0 {
 				t.Errorf("%+v", result)
 			}
@@ -77,7 +77,7 @@ func TestConfirmAnything(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		action := plugins.Action{
 			Kind: plugins.KindCommand, Items: rapid.SliceOf(rapid.String()).Draw(t, "items"),
-			Command: plugins.Command{Language: observe.MQSC, Text: rapid.String().Draw(t, "text")},
+			Command: plugins.Command{Language: mq.MQSC, Text: rapid.String().Draw(t, "text")},
 		}
 		if a, err := readAltered(action); err == nil && (a.group == "" || a.structure == "" || a.owner == "") {
 			t.Fatalf("%+v", a)

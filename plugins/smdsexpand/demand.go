@@ -3,7 +3,7 @@ package smdsexpand
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // demand is what a data set is to hold: by its forecast, or by what the site
@@ -23,7 +23,7 @@ func (s *state) demandOf(c config) (demand, bool) {
 		d = demand{}
 	}
 	if c.expect > d.bytes {
-		d = demand{bytes: c.expect, why: "it is expected to hold " + points.SizeUp(c.expect)}
+		d = demand{bytes: c.expect, why: "it is expected to hold " + recoverypoint.SizeUp(c.expect)}
 	}
 	if d.bytes <= 0 || d.bytes > absurd || !s.size.Known || s.size.Value <= 0 {
 		return demand{}, false

@@ -3,7 +3,7 @@ package smdsexpand
 import (
 	"strings"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 )
 
 // When and by how much a queue manager expands a data set on its own (DEFINE

@@ -5,7 +5,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 )
 
 // A data set of so many cylinders grows past a size (case 46; reference 6.8). A

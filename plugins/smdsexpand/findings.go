@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // notes are the findings of one plan.
@@ -118,7 +118,7 @@ func (s *state) nextText() string {
 		return ""
 	}
 	step := s.growth.step(s.size.Value)
-	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", expandsAt, points.SizeDown(step))
+	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", expandsAt, recoverypoint.SizeDown(step))
 	if s.growth.secondary == 0 {
 		text += ", a tenth of its size, since it has no secondary quantity"
 	}
@@ -174,7 +174,7 @@ func (n *notes) buffers(s *state, c config) {
 	}
 	if took := s.pool.storage(); took.Known && took.Value > c.storage {
 		n.add(finding.BuffersLarge, key(s.DataSet), "DSBUFS(%d) of %s each are %s, and the task allows %s",
-			s.pool.now.Value, points.SizeUp(s.pool.block.Value), points.SizeUp(took.Value), points.SizeUp(c.storage))
+			s.pool.now.Value, recoverypoint.SizeUp(s.pool.block.Value), recoverypoint.SizeUp(took.Value), recoverypoint.SizeUp(c.storage))
 	}
 }
 

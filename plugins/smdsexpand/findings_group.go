@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // findings gives all that is to be said: of each data set, of each structure that
@@ -86,7 +86,7 @@ func (n *notes) structure(s held, c config) {
 		n.add(finding.OffloadRules, s.Name, "it is %d%% full; next: %s; %s", o.fill.Value, o.nextText(), s.reaches(o))
 	}
 	if s.bytes >= c.backup && s.Defined.Recover == zos.Yes {
-		n.add(finding.BackupCarries, s.Name, "%s lie in its data sets; %s", points.SizeDown(s.bytes), backupText(s.Backup))
+		n.add(finding.BackupCarries, s.Name, "%s lie in its data sets; %s", recoverypoint.SizeDown(s.bytes), backupText(s.Backup))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -16,23 +16,23 @@ import (
 type memory struct {
 	series
 	group    *zos.Group
-	asker    observe.Asker
+	asker    mq.Asker
 	whole    bool             // there is no more to ask for
 	recalled map[sampled]bool // series that are whole
 }
 
 // remember asks for what is looked at of every data set, how full it was at most and how
 // many extents it had last, and for the fill of the structures.
-func remember(ctx context.Context, asker observe.Asker, g *zos.Group) *memory {
+func remember(ctx context.Context, asker mq.Asker, g *zos.Group) *memory {
 	m := &memory{group: g, asker: asker, recalled: map[sampled]bool{}}
-	extents := observe.Selection{Kind: zos.ExtentCount, Pick: observe.PickBefore, Before: g.Observed}
+	extents := mq.Selection{Kind: zos.ExtentCount, Pick: mq.PickBefore, Before: g.Observed}
 	if g.Observed.IsZero() { // nothing is before that, and there is something to draw all the same
-		extents.Pick = observe.PickLargest
+		extents.Pick = mq.PickLargest
 	}
 	m.series = seriesOf(g.ReadSamples(ctx, asker,
-		observe.Selection{Kind: zos.UsedBlocks, Pick: observe.PickLargest},
+		mq.Selection{Kind: zos.UsedBlocks, Pick: mq.PickLargest},
 		extents,
-		observe.Selection{Kind: zos.StructureUsed, Pick: observe.PickAll},
+		mq.Selection{Kind: zos.StructureUsed, Pick: mq.PickAll},
 	))
 	for of, values := range m.series { // who gives more than was asked for has given all
 		m.whole = m.whole || of.kind != zos.StructureUsed && len(values) > 1
@@ -43,12 +43,12 @@ func remember(ctx context.Context, asker observe.Asker, g *zos.Group) *memory {
 // recall asks for the whole series of some data sets, where there are such and they were
 // not asked for before.
 func (m *memory) recall(ctx context.Context, dataSets []*state, kinds ...string) {
-	var parts []observe.Selection
+	var parts []mq.Selection
 	for _, s := range dataSets {
 		for _, kind := range kinds {
 			if of := (sampled{kind, s.Structure, s.Owner}); !m.whole && !m.recalled[of] && len(m.series[of]) > 0 {
 				m.recalled[of] = true
-				parts = append(parts, observe.Selection{Kind: kind, Pick: observe.PickOf, Library: s.Structure, Segment: s.Owner})
+				parts = append(parts, mq.Selection{Kind: kind, Pick: mq.PickOf, Library: s.Structure, Segment: s.Owner})
 			}
 		}
 	}

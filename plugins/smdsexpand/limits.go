@@ -3,7 +3,7 @@ package smdsexpand
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 

@@ -11,23 +11,23 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
 
 // noting counts the questions that it hands on.
 type noting struct {
-	observe.Asker
+	mq.Asker
 	mu    sync.Mutex
-	asked map[observe.Question]int
+	asked map[mq.Question]int
 }
 
-func (n *noting) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (n *noting) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	n.mu.Lock()
 	n.asked[q]++
 	n.mu.Unlock()
@@ -38,7 +38,7 @@ func (n *noting) Ask(ctx context.Context, q observe.Question) (observe.Answer, e
 // SMDS, and of each structure two questions (trap 32).
 func TestQuestions(t *testing.T) {
 	asker, target := asking(t, example(t))
-	n := &noting{Asker: asker, asked: map[observe.Question]int{}}
+	n := &noting{Asker: asker, asked: map[mq.Question]int{}}
 	planOf(t, n, target, nil)
 	languages := Plugin{}.Describe().Languages
 	var texts []string
@@ -49,7 +49,7 @@ func TestQuestions(t *testing.T) {
 		if !slices.Contains(languages, q.Language) {
 			t.Errorf("%s is in no language that is described", q)
 		}
-		if q.Language == observe.MQSC {
+		if q.Language == mq.MQSC {
 			texts = append(texts, q.QueueManager+" "+q.Text)
 		}
 	}
@@ -99,7 +99,7 @@ func TestConforms(t *testing.T) {
 }
 
 // The largest group that is asked for: 32 members, 63 structures, 90 days.
-func largest(tb testing.TB) (*transcript.Transcript, observe.Target) {
+func largest(tb testing.TB) (*transcript.Transcript, mq.Target) {
 	tb.Helper()
 	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90})
 	script, err := transcript.Parse("group.mqt", strings.NewReader(string(zostest.Transcript(g, zostest.CommandServer))), nil)

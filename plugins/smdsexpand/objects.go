@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/points"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // The kinds of objects. The numbers among their facts that the host keeps for
@@ -58,9 +58,9 @@ func (s *state) facts(c config) map[string]string {
 		f["expansions_left"] = fmt.Sprintf("%d to %d", s.room.sure(c.limits), s.room.best(c.limits))
 	}
 	if s.steps && s.size.Known {
-		f["next_expansion"] = points.SizeDown(s.growth.step(s.size.Value))
+		f["next_expansion"] = recoverypoint.SizeDown(s.growth.step(s.size.Value))
 		if s.room.known {
-			f["largest"] = points.SizeDown(s.room.largest(c.limits, s.growth, s.size.Value))
+			f["largest"] = recoverypoint.SizeDown(s.room.largest(c.limits, s.growth, s.size.Value))
 		}
 	}
 	if s.Usage.Used.Known || s.look.made {
@@ -134,7 +134,7 @@ func structureObject(s held) plugins.Object {
 	if when := s.reaches(o); when != "" {
 		f["offload_next_when"] = when
 	}
-	f["in_data_sets"] = points.SizeUp(s.bytes)
+	f["in_data_sets"] = recoverypoint.SizeUp(s.bytes)
 	if s.OffloadUse != "" {
 		f["offlduse"] = s.OffloadUse
 	}

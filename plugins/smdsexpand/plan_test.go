@@ -8,14 +8,14 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
 // played answers from a transcript, as a host does.
-type played struct{ observe.Asker }
+type played struct{ mq.Asker }
 
 func (played) Progress(int64, int64, string) {}
 func (played) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }
@@ -43,7 +43,7 @@ func edit(t *testing.T, text string, oldNew ...string) string {
 }
 
 // asking gives an asker and the target of a transcript.
-func asking(tb testing.TB, text string) (observe.Asker, observe.Target) {
+func asking(tb testing.TB, text string) (mq.Asker, mq.Target) {
 	tb.Helper()
 	script, err := transcript.Parse("qsg1.mqt", strings.NewReader(text), nil)
 	if err != nil {
@@ -59,7 +59,7 @@ func planWith(tb testing.TB, text string, settings map[string]any) plugins.Plan 
 	return planOf(tb, asker, target, settings)
 }
 
-func planOf(tb testing.TB, asker observe.Asker, target observe.Target, settings map[string]any) plugins.Plan {
+func planOf(tb testing.TB, asker mq.Asker, target mq.Target, settings map[string]any) plugins.Plan {
 	tb.Helper()
 	plan, err := Plugin{}.Plan(tb.Context(), request(tb, target, settings), played{asker})
 	if err != nil {
@@ -68,7 +68,7 @@ func planOf(tb testing.TB, asker observe.Asker, target observe.Target, settings 
 	return plan
 }
 
-func request(tb testing.TB, target observe.Target, settings map[string]any) plugins.Request {
+func request(tb testing.TB, target mq.Target, settings map[string]any) plugins.Request {
 	tb.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
 	if err != nil {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins/schema"
 )

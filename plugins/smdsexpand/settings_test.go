@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -13,7 +13,7 @@ import (
 // the limits of DFSMS.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
-	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || len(d.Platforms) != 1 || d.Platforms[0] != observe.ZOS {
+	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || len(d.Platforms) != 1 || d.Platforms[0] != mq.ZOS {
 		t.Errorf("%+v", d)
 	}
 	for _, f := range d.Schema.Fields {

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
@@ -56,8 +56,8 @@ func (*simHost) Progress(int64, int64, string) {}
 func (*simHost) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }
 
 // Ask answers HISTORY as the ledger does: two days of samples, and one per day before.
-func (h *simHost) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
-	if q.Language != observe.History {
+func (h *simHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language != mq.History {
 		return h.Estate.Ask(ctx, q)
 	}
 	body := []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n")
@@ -66,7 +66,7 @@ func (h *simHost) Ask(ctx context.Context, q observe.Question) (observe.Answer, 
 			body = fmt.Appendf(body, "%s,%s,APP1,QM01,%s\n", s.at.Format(time.RFC3339), zos.UsedBlocks, s.blocks)
 		}
 	}
-	return observe.Answer{Body: body}, nil
+	return mq.Answer{Body: body}, nil
 }
 
 // warns plans with the default settings, records the sample, and reports whether the

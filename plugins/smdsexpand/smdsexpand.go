@@ -17,7 +17,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -44,8 +44,8 @@ func (p Plugin) Describe() plugins.Description {
 		Name:      Name,
 		Version:   p.Version,
 		Doc:       "Watches how the shared message data sets of queue-sharing groups fill and grow, and says what to do before one is full.",
-		Platforms: []observe.Platform{observe.ZOS},
-		Languages: []observe.Language{observe.MQSC, observe.IDCAMS, observe.Syslog, observe.History},
+		Platforms: []mq.Platform{mq.ZOS},
+		Languages: []mq.Language{mq.MQSC, mq.IDCAMS, mq.Syslog, mq.History},
 		Actions:   []plugins.Kind{plugins.KindCommand},
 		Schema:    settings(),
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/internal/group"
+	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
 const (
@@ -68,7 +68,7 @@ func (m *machine) run(ctx context.Context, argv []string, input io.Reader) (ende
 	err = cmd.Run()
 	result := ended{output.kept.Bytes(), said.kept.Bytes(), cmd.ProcessState.ExitCode()}
 	if limited.Err() != nil || errors.Is(err, exec.ErrWaitDelay) {
-		group.Kill(cmd)
+		procgroup.Kill(cmd)
 	}
 	var exit *exec.ExitError
 	switch {
@@ -119,7 +119,7 @@ func (m *machine) command(ctx context.Context, argv []string) (*exec.Cmd, error)
 	cmd := exec.CommandContext(ctx, path, argv[1:]...) //nolint:gosec // words of the tables, without a shell
 	cmd.Env = m.environment()
 	cmd.WaitDelay = grace
-	group.Asked(cmd)
+	procgroup.Asked(cmd)
 	return cmd, nil
 }
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -57,13 +57,13 @@ func said(text string) connect.Ended {
 	return connect.Ended{Output: []byte("Starting MQSC for queue manager QM1.\n\n     1 : x\n" + text + "\nOne MQSC command read.\nNo commands have a syntax error.\nAll valid MQSC commands were processed.\n")}
 }
 
-func askOf(t *testing.T, d connect.Dialer, language observe.Language, text string) (observe.Answer, error) {
+func askOf(t *testing.T, d connect.Dialer, language mq.Language, text string) (mq.Answer, error) {
 	t.Helper()
 	reader, err := d.Reader(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := reader.Ask(t.Context(), observe.Question{Language: language, QueueManager: "QM1", Text: text})
+	answer, err := reader.Ask(t.Context(), mq.Question{Language: language, QueueManager: "QM1", Text: text})
 	if err := reader.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func askOf(t *testing.T, d connect.Dialer, language observe.Language, text strin
 func TestQuestionsOfASimulatedMachine(t *testing.T) {
 	a := &answering{root: t.TempDir(), ended: said("AMQ8408I: Display Queue Manager details.\n   QMNAME(QM1)")}
 	d := Dial(Settings{Commands: a, Bin: "/opt/mqm/bin", Prefix: []string{"docker"}, DataRoot: "/elsewhere"})
-	answer, err := askOf(t, d, observe.MQSC, "DISPLAY QMGR QMID")
+	answer, err := askOf(t, d, mq.MQSC, "DISPLAY QMGR QMID")
 	if err != nil || !strings.Contains(string(answer.Body), "QMNAME(QM1)") || answer.At.Year() != 2026 {
 		t.Errorf("%s %q: %v", answer.At, answer.Body, err)
 	}
@@ -83,12 +83,12 @@ func TestQuestionsOfASimulatedMachine(t *testing.T) {
 		t.Errorf("looked %d times, changed %d, closed %d: %q", a.looked, a.changed, a.closed, a.given)
 	}
 	a.ended = connect.Ended{Output: []byte("QMNAME(QM1)  STATUS(Running)\n")}
-	if _, err := askOf(t, d, observe.CTL, "dspmq -m QM1 -o status -x"); err != nil || a.given[1] != "dspmq -m QM1 -o status -x|" {
+	if _, err := askOf(t, d, mq.CTL, "dspmq -m QM1 -o status -x"); err != nil || a.given[1] != "dspmq -m QM1 -o status -x|" {
 		t.Errorf("%q: %v", a.given, err)
 	}
 	a.ended = connect.Ended{Said: []byte("AMQ7048E: The queue manager name is either not valid or not known.\n"), Code: 72}
-	var failed *observe.Failed
-	if _, err := askOf(t, d, observe.CTL, "dspmqinf QM1"); !errors.As(err, &failed) || !strings.Contains(string(failed.Body), "AMQ7048E") {
+	var failed *mq.Failed
+	if _, err := askOf(t, d, mq.CTL, "dspmqinf QM1"); !errors.As(err, &failed) || !strings.Contains(string(failed.Body), "AMQ7048E") {
 		t.Errorf("exit code 72: %v", err)
 	}
 }
@@ -100,14 +100,14 @@ func TestFilesOfASimulatedMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := Dial(Settings{Commands: a})
-	if answer, err := askOf(t, d, observe.File, "/var/mqm/mqs.ini"); err != nil || string(answer.Body) != "QueueManager:\n" {
+	if answer, err := askOf(t, d, mq.File, "/var/mqm/mqs.ini"); err != nil || string(answer.Body) != "QueueManager:\n" {
 		t.Errorf("%q: %v", answer.Body, err)
 	}
-	if answer, err := askOf(t, d, observe.Space, a.root); err != nil || !strings.HasPrefix(string(answer.Body), "size ") {
+	if answer, err := askOf(t, d, mq.Space, a.root); err != nil || !strings.HasPrefix(string(answer.Body), "size ") {
 		t.Errorf("the room of this machine: %q: %v", answer.Body, err)
 	}
 	a.size, a.free = 8192, 4096
-	if answer, err := askOf(t, d, observe.Space, a.root); err != nil || string(answer.Body) != "size 8192\nfree 4096\n" {
+	if answer, err := askOf(t, d, mq.Space, a.root); err != nil || string(answer.Body) != "size 8192\nfree 4096\n" {
 		t.Errorf("the room of a simulated file system: %q: %v", answer.Body, err)
 	}
 }
@@ -121,7 +121,7 @@ func TestChangesOfASimulatedMachine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := plugins.Command{Language: observe.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"}
+	c := plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"}
 	if _, state, err := w.Do(t.Context(), c); state != plugins.Done || err != nil || a.given[0] != "rcdmqimg -m QM1 -t all *|" {
 		t.Errorf("%s %q: %v", state, a.given, err)
 	}

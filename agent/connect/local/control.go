@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
 )
 
 // shown are the control commands that are asked, none of which prints message
@@ -20,7 +20,7 @@ var managerNamed = regexp.MustCompile(`\bQMNAME\(([^)]*)\)`)
 // control has a display among the control commands run. An exit code other than
 // 0 is *failure.
 func (m *machine) control(ctx context.Context, queueManager, text string) ([]byte, error) {
-	words, err := observe.ControlWords(text)
+	words, err := classify.ControlWords(text)
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 // The writer itself looks where the queue manager runs: another host may have
@@ -20,7 +20,7 @@ func TestRestoreElsewhere(t *testing.T) {
 		before := s.names()
 		w := s.writer()
 		for _, word := range []string{"Running elsewhere", "Running as standby", "Running as secondary", "Replica", "Starting"} {
-			s.change(func(m *standin.Manager) { m.Status, m.Ended = word, true })
+			s.change(func(m *fakemq.Manager) { m.Status, m.Ended = word, true })
 			copied := recovery.Copy{Segment: s.id(105), Bytes: 65536}
 			if _, err := w.Restore(t.Context(), copied, connect.Store{}, bytes.NewReader(make([]byte, 65536))); !errors.Is(err, connect.ErrNotHere) {
 				t.Errorf("%s: %v", word, err)

@@ -15,8 +15,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -43,7 +43,7 @@ func TestSavedRemovedRestored(t *testing.T) {
 		}
 		leftover := filepath.Join(s.log, part("S0000105.LOG"))
 		s.must(os.WriteFile(leftover, []byte("of a restore that was cut short"), 0o600))
-		s.change(func(m *standin.Manager) { m.Ended = true }) // a restart needs it
+		s.change(func(m *fakemq.Manager) { m.Ended = true }) // a restart needs it
 		if _, err := w.Restore(t.Context(), copied, store, bytes.NewReader(saved)); err != nil {
 			t.Fatal(err)
 		}

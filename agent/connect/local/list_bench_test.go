@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // BenchmarkList answers LOGDIR of a directory of 100,000 extents, on this machine
@@ -15,7 +15,7 @@ func BenchmarkList(b *testing.B) {
 	const many = 100_000
 	folder := b.TempDir()
 	for i := range many {
-		if err := os.WriteFile(filepath.Join(folder, observe.ExtentName(i)), nil, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(folder, mq.ExtentName(i)), nil, 0o600); err != nil {
 			b.Fatal(err)
 		}
 	}

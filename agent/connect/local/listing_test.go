@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -30,7 +30,7 @@ func TestListing(t *testing.T) {
 			s.must(os.WriteFile(filepath.Join(s.log, name), []byte("x"), 0o600))
 		}
 		s.must(os.Symlink("S0000100.LOG", filepath.Join(s.log, "link")))
-		body, err := s.ask(observe.LogDir, s.log)
+		body, err := s.ask(mq.LogDir, s.log)
 		s.must(err)
 		info, err := os.Stat(s.path(100))
 		s.must(err)
@@ -47,7 +47,7 @@ func TestListing(t *testing.T) {
 				t.Errorf("no line %q in\n%s", quoted, body)
 			}
 		}
-		body, err = s.ask(observe.LogDir, filepath.Dir(s.log))
+		body, err = s.ask(mq.LogDir, filepath.Dir(s.log))
 		if err != nil || !strings.Contains(string(body), "amqhlctl.lfh 3 ") || !strings.Contains(string(body), "\nactive ") && !strings.HasPrefix(string(body), "active ") {
 			t.Errorf("%v: %s", err, body)
 		}
@@ -127,7 +127,7 @@ func BenchmarkRemove(b *testing.B) {
 		folder := b.TempDir()
 		names := make([]string, many)
 		for i := range names {
-			names[i] = observe.ExtentName(i)
+			names[i] = mq.ExtentName(i)
 			if err := os.WriteFile(filepath.Join(folder, names[i]), nil, 0o600); err != nil {
 				b.Fatal(err)
 			}
@@ -139,7 +139,7 @@ func BenchmarkRemove(b *testing.B) {
 		}
 		w := newWriter(m)
 		w.places["QM1"] = &place{folder: open, path: folder}
-		m.said.newest["QM1"] = reading{path: folder, logType: "LINEAR", current: observe.ExtentName(many), restart: observe.ExtentName(many)}
+		m.said.newest["QM1"] = reading{path: folder, logType: "LINEAR", current: mq.ExtentName(many), restart: mq.ExtentName(many)}
 		removals := make([]connect.Removal, many)
 		for i, name := range names {
 			info, err := os.Lstat(filepath.Join(folder, name))

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -67,7 +67,7 @@ func TestMarkArchivedIsHeard(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := newStation(t, standin.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126})
+			s := newStation(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126})
 			bin := filepath.Join(t.TempDir(), "with blanks")
 			program := filepath.Join(bin, "runmqsc")
 			must(t, os.Mkdir(bin, 0o700))

@@ -7,8 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // The exit codes of runmqsc.
@@ -54,16 +55,16 @@ func (f *failure) Error() string {
 //
 // The command goes in on standard input, in bindings mode: that is what every
 // level does. It is one command on one line, or on lines that continue each
-// other, as [observe.Classify] made sure.
-func (m *machine) runmqsc(ctx context.Context, queueManager, text string) (observe.Answer, mqsc.Answer, error) {
+// other, as [classify.Classify] made sure.
+func (m *machine) runmqsc(ctx context.Context, queueManager, text string) (mq.Answer, mqsc.Answer, error) {
 	input := strings.NewReader(text + "\nend\n")
 	result, err := m.run(ctx, []string{m.program("runmqsc"), queueManager}, input)
-	answer := observe.Answer{Body: result.output, At: m.now()}
+	answer := mq.Answer{Body: result.output, At: m.now()}
 	if err != nil {
 		return answer, mqsc.Answer{}, err
 	}
 	read := accepted
-	if class, _, _ := observe.Classify(observe.MQSC, text); class == observe.Display {
+	if class, _, _ := classify.Classify(mq.MQSC, text); class == classify.Display {
 		read = judge
 	}
 	said, err := read(queueManager, result)

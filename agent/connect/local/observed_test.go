@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -16,7 +16,7 @@ import (
 // extents that may go are those that the writer deletes: case 18.
 func TestObserved(t *testing.T) {
 	either(t, case18(), func(t *testing.T, s *station) {
-		target := observe.Target{Name: s.name, Platform: observe.Multiplatforms}
+		target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
 		reader, err := s.dial.Reader(t.Context())
 		s.must(err)
 		facts, err := multi.ReadExtents(t.Context(), reader, target)
@@ -53,7 +53,7 @@ func TestObserved(t *testing.T) {
 // A log that only the queue manager prunes, or that is not here, lets nothing
 // go.
 func TestObservedWithoutDeletes(t *testing.T) {
-	for name, m := range map[string]standin.Manager{
+	for name, m := range map[string]fakemq.Manager{
 		"automatic": {Management: "Automatic"}, "archive": {Management: "Archive"}, "circular": {LogType: "CIRCULAR"},
 		"ended": {Ended: true}, "standby": {Status: "Running as standby", Ended: true},
 	} {
@@ -64,7 +64,7 @@ func TestObservedWithoutDeletes(t *testing.T) {
 		s := newStation(t, m)
 		reader, err := s.dial.Reader(t.Context())
 		s.must(err)
-		facts, err := multi.ReadExtents(t.Context(), reader, observe.Target{Name: s.name, Platform: observe.Multiplatforms})
+		facts, err := multi.ReadExtents(t.Context(), reader, mq.Target{Name: s.name, Platform: mq.Multiplatforms})
 		s.must(err)
 		promise := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 		for _, manager := range recovery.Decide([]recovery.Inventory{facts.Inventory}, promise).Managers {

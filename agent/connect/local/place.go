@@ -7,9 +7,9 @@ import (
 	"path"
 	"path/filepath"
 
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // ErrManaged says that only the queue manager removes its extents.
@@ -162,20 +162,20 @@ func (p *place) pruned(told reading) error {
 // manager tells none, as on a policy that trusts the error log, the second key's
 // own reading stands alone.
 func complete(name string, told reading) (int, error) {
-	kind, number, err := observe.ParseExtent(name)
+	kind, number, err := mq.ParseExtent(name)
 	switch {
 	case err != nil:
 		return 0, err
-	case kind != observe.LogExtent:
+	case kind != mq.LogExtent:
 		return 0, fmt.Errorf("%s is kept by the queue manager for reuse", name)
 	case told.current == "":
 		return number, nil
 	}
-	_, current, err := observe.ParseExtent(told.current)
+	_, current, err := mq.ParseExtent(told.current)
 	if err != nil {
 		return 0, fmt.Errorf("CURRLOG(%s): %w", told.current, err)
 	}
-	if observe.ExtentDistance(number, current) <= 0 {
+	if mq.ExtentDistance(number, current) <= 0 {
 		return 0, fmt.Errorf("%s is not complete: CURRLOG(%s) is being written", name, told.current)
 	}
 	return number, nil
@@ -187,12 +187,12 @@ func before(number int, told reading) error {
 	if told.restart == "" {
 		return nil
 	}
-	_, restart, err := observe.ParseExtent(told.restart)
+	_, restart, err := mq.ParseExtent(told.restart)
 	if err != nil {
 		return fmt.Errorf("RECLOG(%s): %w", told.restart, err)
 	}
-	if observe.ExtentDistance(number, restart) <= 0 {
-		return fmt.Errorf("%s is read by a restart: RECLOG(%s)", observe.ExtentName(number), told.restart)
+	if mq.ExtentDistance(number, restart) <= 0 {
+		return fmt.Errorf("%s is read by a restart: RECLOG(%s)", mq.ExtentName(number), told.restart)
 	}
 	return nil
 }

@@ -9,7 +9,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // reader asks a queue manager, its files, and the commands beside them.
@@ -24,42 +25,42 @@ var managerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
 
 // Ask asks one question. What the host knows is not here: [connect.Hosted] adds
 // it.
-func (r reader) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
-	class, _, err := observe.Classify(q.Language, q.Text)
+func (r reader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
-		return observe.Answer{}, &observe.Refused{Question: q, Why: err.Error()}
-	case class != observe.Display:
-		return observe.Answer{}, &observe.Refused{Question: q, Why: "it is no display but " + class.String()}
+		return mq.Answer{}, &mq.Refused{Question: q, Why: err.Error()}
+	case class != classify.Display:
+		return mq.Answer{}, &mq.Refused{Question: q, Why: "it is no display but " + class.String()}
 	case !managerName.MatchString(q.QueueManager):
-		return observe.Answer{}, &observe.Refused{Question: q, Why: fmt.Sprintf("%q is no name of a queue manager", q.QueueManager)}
+		return mq.Answer{}, &mq.Refused{Question: q, Why: fmt.Sprintf("%q is no name of a queue manager", q.QueueManager)}
 	case ctx.Err() != nil:
-		return observe.Answer{}, ctx.Err()
+		return mq.Answer{}, ctx.Err()
 	}
 	limited, cancel := context.WithTimeout(ctx, r.settings.Timeout)
 	defer cancel()
 	body, err := r.answer(limited, q)
 	if err == nil {
-		return observe.Answer{Body: body, At: r.now()}, nil
+		return mq.Answer{Body: body, At: r.now()}, nil
 	}
-	return observe.Answer{}, r.unanswered(ctx, q, err)
+	return mq.Answer{}, r.unanswered(ctx, q, err)
 }
 
 // answer has whoever knows answer a question.
-func (m *machine) answer(ctx context.Context, q observe.Question) ([]byte, error) {
+func (m *machine) answer(ctx context.Context, q mq.Question) ([]byte, error) {
 	switch q.Language {
-	case observe.MQSC:
+	case mq.MQSC:
 		answer, _, err := m.runmqsc(ctx, q.QueueManager, q.Text)
 		return answer.Body, err
-	case observe.CTL:
+	case mq.CTL:
 		return m.control(ctx, q.QueueManager, q.Text)
-	case observe.File:
+	case mq.File:
 		return m.files.read(ctx, m.moved(q.Text))
-	case observe.LogDir:
+	case mq.LogDir:
 		return m.files.list(ctx, q.Text)
-	case observe.Space:
+	case mq.Space:
 		return m.space(ctx, q.Text)
-	case observe.Store, observe.Note, observe.HoldOn, observe.History:
+	case mq.Store, mq.Note, mq.HoldOn, mq.History:
 		return nil, nil
 	default:
 		return nil, errUnanswered
@@ -87,20 +88,20 @@ func (m *machine) moved(path string) string {
 }
 
 // unanswered turns an error into one of an asker.
-func (m *machine) unanswered(ctx context.Context, q observe.Question, err error) error {
+func (m *machine) unanswered(ctx context.Context, q mq.Question, err error) error {
 	var failed *failure
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, errUnanswered), q.Language == observe.File && isAbsent(err):
-		return &observe.NotAnswered{Question: q}
+	case errors.Is(err, errUnanswered), q.Language == mq.File && isAbsent(err):
+		return &mq.NotAnswered{Question: q}
 	case errors.Is(err, context.DeadlineExceeded):
-		return &observe.TimedOut{Question: q, After: m.settings.Timeout}
+		return &mq.TimedOut{Question: q, After: m.settings.Timeout}
 	case errors.As(err, &failed):
 		body := append([]byte(failed.Error()+"\n"), failed.body...)
-		return &observe.Failed{Question: q, Body: body[:min(len(body), mostSaid)]}
+		return &mq.Failed{Question: q, Body: body[:min(len(body), mostSaid)]}
 	default:
-		return &observe.Failed{Question: q, Body: []byte(err.Error() + "\n")}
+		return &mq.Failed{Question: q, Body: []byte(err.Error() + "\n")}
 	}
 }
 

@@ -12,15 +12,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 func TestQuestions(t *testing.T) { either(t, case18(), testQuestions) }
 
 func testQuestions(t *testing.T, s *station) {
-	body, err := s.ask(observe.MQSC, "DISPLAY QMSTATUS ALL")
+	body, err := s.ask(mq.MQSC, "DISPLAY QMSTATUS ALL")
 	s.must(err)
 	answer, err := mqsc.ParseAnswer(body)
 	s.must(err)
@@ -33,21 +33,21 @@ func testQuestions(t *testing.T, s *station) {
 		}
 	}
 	for _, test := range []struct {
-		language observe.Language
+		language mq.Language
 		text     string
 		want     string
 	}{
-		{observe.MQSC, "DISPLAY QMGR QMID", "QMID(QM.1_"},
-		{observe.MQSC, "DISPLAY CONN(*) ALL", "UOWLOG( )"},
-		{observe.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "MEDIALOG(S0000120.LOG)"},
-		{observe.MQSC, "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "MAXMSGL("},
-		{observe.CTL, "dspmq -m QM.1 -o status -x", "STATUS(Running)"},
-		{observe.CTL, "dspmqinf QM.1", "Directory=QM!1"},
-		{observe.CTL, "id", "uid="},
-		{observe.File, "/var/mqm/mqs.ini", "Name=QM.1"},
-		{observe.File, filepath.Join(s.host.Root, "qmgrs/QM!1/qm.ini"), "LogManagement=Manual"},
-		{observe.Space, s.log, "size "},
-		{observe.Store, "manifests", ""},
+		{mq.MQSC, "DISPLAY QMGR QMID", "QMID(QM.1_"},
+		{mq.MQSC, "DISPLAY CONN(*) ALL", "UOWLOG( )"},
+		{mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "MEDIALOG(S0000120.LOG)"},
+		{mq.MQSC, "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "MAXMSGL("},
+		{mq.CTL, "dspmq -m QM.1 -o status -x", "STATUS(Running)"},
+		{mq.CTL, "dspmqinf QM.1", "Directory=QM!1"},
+		{mq.CTL, "id", "uid="},
+		{mq.File, "/var/mqm/mqs.ini", "Name=QM.1"},
+		{mq.File, filepath.Join(s.host.Root, "qmgrs/QM!1/qm.ini"), "LogManagement=Manual"},
+		{mq.Space, s.log, "size "},
+		{mq.Store, "manifests", ""},
 	} {
 		body, err := s.ask(test.language, test.text)
 		if err != nil || !strings.Contains(string(body), test.want) {
@@ -60,27 +60,27 @@ func testQuestions(t *testing.T, s *station) {
 func TestQuestionsThatAreNotAsked(t *testing.T) {
 	s := newStation(t, case18())
 	for _, test := range []struct {
-		language observe.Language
+		language mq.Language
 		text     string
 		want     any
 	}{
-		{observe.MQSC, "SET LOG ARCHIVED(S0000100.LOG)", new(*observe.Refused)},
-		{observe.MQSC, "DISPLAY QMSTATUS\nDELETE QLOCAL(A)", new(*observe.Refused)},
-		{observe.CTL, "rcdmqimg -m QM.1 -t all '*'", new(*observe.Refused)},
-		{observe.CTL, "sh -c 'rm x'", new(*observe.Refused)},
-		{observe.CTL, "dspmq; rm x", new(*observe.Refused)},
-		{observe.CTL, "dmpmqlog -m QM.1", new(*observe.NotAnswered)}, // it prints message bodies
-		{observe.SQL, "QSYS2.JOURNAL_INFO", new(*observe.NotAnswered)},
-		{observe.File, "/no/such/file", new(*observe.NotAnswered)},
-		{observe.File, s.log, new(*observe.Failed)}, // a folder
-		{observe.LogDir, "/no/such/folder", new(*observe.Failed)},
+		{mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)", new(*mq.Refused)},
+		{mq.MQSC, "DISPLAY QMSTATUS\nDELETE QLOCAL(A)", new(*mq.Refused)},
+		{mq.CTL, "rcdmqimg -m QM.1 -t all '*'", new(*mq.Refused)},
+		{mq.CTL, "sh -c 'rm x'", new(*mq.Refused)},
+		{mq.CTL, "dspmq; rm x", new(*mq.Refused)},
+		{mq.CTL, "dmpmqlog -m QM.1", new(*mq.NotAnswered)}, // it prints message bodies
+		{mq.SQL, "QSYS2.JOURNAL_INFO", new(*mq.NotAnswered)},
+		{mq.File, "/no/such/file", new(*mq.NotAnswered)},
+		{mq.File, s.log, new(*mq.Failed)}, // a folder
+		{mq.LogDir, "/no/such/folder", new(*mq.Failed)},
 	} {
 		if _, err := s.ask(test.language, test.text); !errors.As(err, test.want) {
 			t.Errorf("%s: %v, want %T", test.text, err, test.want)
 		}
 	}
 	s.name = "QM1;rm"
-	if _, err := s.ask(observe.MQSC, "DISPLAY QMSTATUS"); !errors.As(err, new(*observe.Refused)) {
+	if _, err := s.ask(mq.MQSC, "DISPLAY QMSTATUS"); !errors.As(err, new(*mq.Refused)) {
 		t.Errorf("a name that is none: %v", err)
 	}
 	if calls := s.calls(); len(calls) > 0 {
@@ -92,38 +92,38 @@ func TestQuestionsThatAreNotAsked(t *testing.T) {
 // none: it fails, and no output is returned.
 func TestAnswersThatAreNone(t *testing.T) {
 	tests := []struct {
-		how   standin.Behaviour
+		how   fakemq.Behaviour
 		limit time.Duration
 		want  any
 		words string
 	}{
-		{standin.German, time.Minute, new(*observe.Failed), "English"},
-		{standin.Half, time.Minute, new(*observe.Failed), "not whole"},
-		{standin.Killed, time.Minute, new(*observe.Failed), "signal"},
-		{standin.Garbage, time.Minute, new(*observe.Failed), "no line names the queue manager"},
-		{standin.Another, time.Minute, new(*observe.Failed), `"OTHER"`},
-		{standin.Refusing, time.Minute, new(*observe.Failed), "AMQ8135E: Not authorized. (exit code 10)"},
-		{standin.Failing, time.Minute, new(*observe.Failed), "AMQ8146E: IBM MQ queue manager not available. (exit code 20)"},
-		{standin.Forking, time.Minute, new(*observe.Failed), "holds its output open"},
-		{standin.Flooding, time.Minute, new(*observe.Failed), "more than 64 MiB"},
-		{standin.Hanging, time.Second, new(*observe.TimedOut), "1s"},
-		{standin.Stubborn, time.Second, new(*observe.TimedOut), "1s"},
-		{standin.Dripping, time.Second, new(*observe.TimedOut), "1s"},
+		{fakemq.German, time.Minute, new(*mq.Failed), "English"},
+		{fakemq.Half, time.Minute, new(*mq.Failed), "not whole"},
+		{fakemq.Killed, time.Minute, new(*mq.Failed), "signal"},
+		{fakemq.Garbage, time.Minute, new(*mq.Failed), "no line names the queue manager"},
+		{fakemq.Another, time.Minute, new(*mq.Failed), `"OTHER"`},
+		{fakemq.Refusing, time.Minute, new(*mq.Failed), "AMQ8135E: Not authorized. (exit code 10)"},
+		{fakemq.Failing, time.Minute, new(*mq.Failed), "AMQ8146E: IBM MQ queue manager not available. (exit code 20)"},
+		{fakemq.Forking, time.Minute, new(*mq.Failed), "holds its output open"},
+		{fakemq.Flooding, time.Minute, new(*mq.Failed), "more than 64 MiB"},
+		{fakemq.Hanging, time.Second, new(*mq.TimedOut), "1s"},
+		{fakemq.Stubborn, time.Second, new(*mq.TimedOut), "1s"},
+		{fakemq.Dripping, time.Second, new(*mq.TimedOut), "1s"},
 	}
 	asked := make([]waited, len(tests))
 	var all sync.WaitGroup
 	for i, test := range tests {
-		if testing.Short() && test.how == standin.Flooding {
+		if testing.Short() && test.how == fakemq.Flooding {
 			continue // 64 MiB take their time under the race detector
 		}
 		s := newStation(t, case18(), within(test.limit))
 		s.must(s.host.Behave("runmqsc", test.how))
-		all.Go(func() { asked[i] = s.wait(observe.MQSC, "DISPLAY QMSTATUS ALL") })
+		all.Go(func() { asked[i] = s.wait(mq.MQSC, "DISPLAY QMSTATUS ALL") })
 	}
 	all.Wait()
 	for i, test := range tests {
 		got := asked[i]
-		if testing.Short() && test.how == standin.Flooding {
+		if testing.Short() && test.how == fakemq.Flooding {
 			continue
 		}
 		if !errors.As(got.err, test.want) || !contains(got.err, test.words) || len(got.body) > 0 {
@@ -139,29 +139,29 @@ type waited struct {
 	err  error
 }
 
-func (s *station) wait(language observe.Language, text string) waited {
+func (s *station) wait(language mq.Language, text string) waited {
 	reader, err := s.dial.Reader(s.t.Context())
 	if err != nil {
 		return waited{nil, err}
 	}
-	answer, err := reader.Ask(s.t.Context(), observe.Question{Language: language, QueueManager: s.name, Text: text})
+	answer, err := reader.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: s.name, Text: text})
 	return waited{answer.Body, errors.Join(err, reader.Close())}
 }
 
 // In a container a command has a time limit of its own, since a signal to the
 // prefix does not get to it.
 func TestTimeLimitInContainer(t *testing.T) {
-	hows := []standin.Behaviour{standin.Hanging, standin.Stubborn}
+	hows := []fakemq.Behaviour{fakemq.Hanging, fakemq.Stubborn}
 	asked := make([]waited, len(hows))
 	var all sync.WaitGroup
 	for i, how := range hows {
 		s := newStation(t, case18(), within(time.Second), func(s *Settings) { s.Prefix = []string{"env"} })
 		s.must(s.host.Behave("dspmq", how))
-		all.Go(func() { asked[i] = s.wait(observe.CTL, "dspmq -m QM.1 -o status -x") })
+		all.Go(func() { asked[i] = s.wait(mq.CTL, "dspmq -m QM.1 -o status -x") })
 	}
 	all.Wait()
 	for i, how := range hows {
-		if err := asked[i].err; !errors.As(err, new(*observe.TimedOut)) {
+		if err := asked[i].err; !errors.As(err, new(*mq.TimedOut)) {
 			t.Errorf("%s: %v", how, err)
 		}
 	}
@@ -176,15 +176,15 @@ func TestTimeLimitInContainer(t *testing.T) {
 // trusted by who reads them. What fails says its exit code.
 func TestControlCommandsThatFail(t *testing.T) {
 	s := newStation(t, case18())
-	s.must(s.host.Behave("dspmq", standin.Another))
-	if _, err := s.ask(observe.CTL, "dspmq -m QM.1 -o status -x"); !errors.As(err, new(*observe.Failed)) || !contains(err, `"OTHER"`) {
+	s.must(s.host.Behave("dspmq", fakemq.Another))
+	if _, err := s.ask(mq.CTL, "dspmq -m QM.1 -o status -x"); !errors.As(err, new(*mq.Failed)) || !contains(err, `"OTHER"`) {
 		t.Errorf("%v", err)
 	}
-	if _, err := s.ask(observe.CTL, "dspmqinf NONE"); !contains(err, "AMQ7048E", "exit code 36") {
+	if _, err := s.ask(mq.CTL, "dspmqinf NONE"); !contains(err, "AMQ7048E", "exit code 36") {
 		t.Errorf("%v", err)
 	}
-	s.change(func(m *standin.Manager) { m.Ended = true })
-	if _, err := s.ask(observe.MQSC, "DISPLAY QMSTATUS ALL"); !contains(err, "AMQ8146E", "exit code 20") {
+	s.change(func(m *fakemq.Manager) { m.Ended = true })
+	if _, err := s.ask(mq.MQSC, "DISPLAY QMSTATUS ALL"); !contains(err, "AMQ8146E", "exit code 20") {
 		t.Errorf("%v", err)
 	}
 }
@@ -232,12 +232,12 @@ func FuzzJudge(f *testing.F) {
 // The context of who asks goes before the time limit of the connection.
 func TestAskerGivesUp(t *testing.T) {
 	s := newStation(t, case18())
-	s.must(s.host.Behave("runmqsc", standin.Hanging))
+	s.must(s.host.Behave("runmqsc", fakemq.Hanging))
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	reader, err := s.dial.Reader(t.Context())
 	s.must(err)
-	if _, err := reader.Ask(ctx, observe.Question{Language: observe.MQSC, QueueManager: s.name, Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*observe.TimedOut)) {
+	if _, err := reader.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: s.name, Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(*mq.TimedOut)) {
 		t.Errorf("%v", err)
 	}
 }
@@ -253,8 +253,8 @@ func TestGroupIsEnded(t *testing.T) {
 	var pid []byte
 	for limit := 100 * time.Millisecond; len(pid) == 0; limit *= 2 {
 		m := newMachine(Settings{Bin: folder, Timeout: limit})
-		_, err := reader{m}.Ask(t.Context(), observe.Question{Language: observe.CTL, QueueManager: "QM1", Text: "dspmq"})
-		if !errors.As(err, new(*observe.TimedOut)) {
+		_, err := reader{m}.Ask(t.Context(), mq.Question{Language: mq.CTL, QueueManager: "QM1", Text: "dspmq"})
+		if !errors.As(err, new(*mq.TimedOut)) {
 			t.Fatal(err)
 		}
 		pid, _ = os.ReadFile(filepath.Join(folder, "pid"))
@@ -293,8 +293,8 @@ func TestEnvironment(t *testing.T) {
 // Without the program nothing was asked.
 func TestProgramIsMissing(t *testing.T) {
 	m := newMachine(Settings{Bin: t.TempDir()})
-	_, err := reader{m}.Ask(t.Context(), observe.Question{Language: observe.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"})
-	if !errors.As(err, new(*observe.Failed)) || !contains(err, "runmqsc can't be run") {
+	_, err := reader{m}.Ask(t.Context(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"})
+	if !errors.As(err, new(*mq.Failed)) || !contains(err, "runmqsc can't be run") {
 		t.Errorf("%v", err)
 	}
 }
@@ -307,13 +307,13 @@ func TestFilesThatAreNone(t *testing.T) {
 	if err := exec.CommandContext(t.Context(), "mkfifo", pipe).Run(); err != nil {
 		t.Skip(err)
 	}
-	if _, err := s.ask(observe.File, pipe); !errors.As(err, new(*observe.Failed)) || !contains(err, "no regular file") {
+	if _, err := s.ask(mq.File, pipe); !errors.As(err, new(*mq.Failed)) || !contains(err, "no regular file") {
 		t.Errorf("%v", err)
 	}
 	large := filepath.Join(t.TempDir(), "large")
 	s.must(os.WriteFile(large, nil, 0o600))
 	s.must(os.Truncate(large, mostOutput+1))
-	if _, err := s.ask(observe.File, large); !contains(err, fmt.Sprint(mostOutput+1)) {
+	if _, err := s.ask(mq.File, large); !contains(err, fmt.Sprint(mostOutput+1)) {
 		t.Errorf("%v", err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // A file system is as full as df says: what is kept for root is neither used nor
@@ -18,7 +18,7 @@ func TestRoom(t *testing.T) {
 	bin := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(bin, "stat"), []byte("#!/bin/sh\ncase $3 in '%S %b %f %a') echo '4096 66053021 53709896 11532191';; *) exit 1; esac\n"), 0o700))
 	s := newStation(t, case18(), func(s *Settings) { s.Prefix = []string{"env", "PATH=" + bin + ":" + os.Getenv("PATH")} })
-	if got, err := s.ask(observe.Space, s.log); err != nil || string(got) != want {
+	if got, err := s.ask(mq.Space, s.log); err != nil || string(got) != want {
 		t.Errorf("in a container: %q, %v, want %q", got, err, want)
 	}
 }

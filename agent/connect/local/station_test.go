@@ -11,16 +11,16 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 func TestMain(m *testing.M) {
-	standin.Main()
-	remove := standin.Prepare()
+	fakemq.Main()
+	remove := fakemq.Prepare()
 	code := m.Run()
 	remove()
 	os.Exit(code)
@@ -30,20 +30,20 @@ func TestMain(m *testing.M) {
 // it.
 type station struct {
 	t    *testing.T
-	host *standin.Host
+	host *fakemq.Host
 	dial connect.Dialer
 	name string
 	log  string // folder of the extents
 }
 
 // case18 is the log of case 18: restart older than media.
-func case18() standin.Manager {
-	return standin.Manager{Name: "QM.1", First: 100, Current: 130, Restart: 112, Media: 120}
+func case18() fakemq.Manager {
+	return fakemq.Manager{Name: "QM.1", First: 100, Current: 130, Restart: 112, Media: 120}
 }
 
-func newStation(t *testing.T, m standin.Manager, settings ...func(*Settings)) *station {
+func newStation(t *testing.T, m fakemq.Manager, settings ...func(*Settings)) *station {
 	t.Helper()
-	host, err := standin.New(filepath.Join(t.TempDir(), "with blanks"))
+	host, err := fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,11 +67,11 @@ func (s *station) must(err error) {
 	}
 }
 
-func (s *station) ask(language observe.Language, text string) ([]byte, error) {
+func (s *station) ask(language mq.Language, text string) ([]byte, error) {
 	s.t.Helper()
 	reader, err := s.dial.Reader(s.t.Context())
 	s.must(err)
-	answer, err := reader.Ask(s.t.Context(), observe.Question{Language: language, QueueManager: s.name, Text: text})
+	answer, err := reader.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: s.name, Text: text})
 	s.must(reader.Close())
 	return answer.Body, err
 }
@@ -94,7 +94,7 @@ func (s *station) folder() folder {
 }
 
 func (s *station) id(number int) recovery.SegmentID {
-	return recovery.SegmentID{QueueManager: s.name, Name: observe.ExtentName(number)}
+	return recovery.SegmentID{QueueManager: s.name, Name: mq.ExtentName(number)}
 }
 
 // removal is an extent with the fingerprint that the listing gives it.
@@ -105,7 +105,7 @@ func (s *station) removal(number int) connect.Removal {
 	return connect.Removal{Segment: s.id(number), Fingerprint: fingerprintOf(info)}
 }
 
-func (s *station) path(number int) string { return filepath.Join(s.log, observe.ExtentName(number)) }
+func (s *station) path(number int) string { return filepath.Join(s.log, mq.ExtentName(number)) }
 
 func (s *station) there(number int) bool {
 	_, err := os.Lstat(s.path(number))
@@ -124,7 +124,7 @@ func (s *station) names() []string {
 	return names
 }
 
-func (s *station) change(f func(*standin.Manager)) {
+func (s *station) change(f func(*fakemq.Manager)) {
 	s.t.Helper()
 	s.must(s.host.Change(s.name, f))
 }
@@ -137,13 +137,13 @@ func (s *station) calls() []string {
 }
 
 func mqscCommand(name, text string) plugins.Command {
-	return plugins.Command{Language: observe.MQSC, QueueManager: name, Text: text}
+	return plugins.Command{Language: mq.MQSC, QueueManager: name, Text: text}
 }
 
 // gated gives the writer as a run has it.
 func (s *station) gated() connect.Writer {
 	s.t.Helper()
-	target := observe.Target{Name: s.name, Platform: observe.Multiplatforms}
+	target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
 	w, err := connect.New(connect.Apply, map[string]connect.Dialer{s.name: s.dial}).Writer(context.Background(), target, drivers.For(target))
 	s.must(err)
 	s.t.Cleanup(func() { s.must(w.Close()) })
@@ -153,7 +153,7 @@ func (s *station) gated() connect.Writer {
 // A dry run never gets to the connection.
 func TestDryRunHasNoWriter(t *testing.T) {
 	s := newStation(t, case18())
-	target := observe.Target{Name: s.name, Platform: observe.Multiplatforms}
+	target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
 	for _, mode := range []connect.Mode{connect.NoMode, connect.Plan} {
 		if _, err := connect.New(mode, map[string]connect.Dialer{s.name: s.dial}).Writer(t.Context(), target, drivers.For(target)); !errors.Is(err, connect.ErrDryRun) {
 			t.Errorf("mode %d: %v", mode, err)

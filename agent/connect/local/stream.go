@@ -6,7 +6,7 @@ import (
 	"io"
 	"os/exec"
 
-	"github.com/mqhk/mqhk/internal/group"
+	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
 // stream is the output of a command that is read while it runs.
@@ -79,7 +79,7 @@ func (s *stream) Close() error {
 	if s.ended == nil {
 		s.ended = errors.New("the output of the command was closed")
 		_ = s.cmd.Wait() // it was ended just now, which is no news
-		group.Kill(s.cmd)
+		procgroup.Kill(s.cmd)
 	}
 	return nil
 }

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -70,20 +71,20 @@ func (w *writer) forget() error {
 }
 
 // Do sends MQSC changes by runmqsc, and has rcdmqimg run.
-func (w *writer) Do(ctx context.Context, c plugins.Command) (observe.Answer, plugins.State, error) {
-	class, _, err := observe.Classify(c.Language, c.Text)
+func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+	class, _, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case err != nil:
 		return refuse(c, err.Error())
-	case class != observe.Change:
+	case class != classify.Change:
 		return refuse(c, "it is no change but "+class.String())
 	case !managerName.MatchString(c.QueueManager):
 		return refuse(c, fmt.Sprintf("%q is no name of a queue manager", c.QueueManager))
 	}
 	var argv []string
 	switch c.Language {
-	case observe.MQSC:
-	case observe.CTL:
+	case mq.MQSC:
+	case mq.CTL:
 		if argv, err = w.images(c); err != nil {
 			return refuse(c, err.Error())
 		}
@@ -91,10 +92,10 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (observe.Answer, plu
 		return refuse(c, "changes here are MQSC and control commands")
 	}
 	if err := w.begin(ctx); err != nil {
-		return observe.Answer{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
+		return mq.Answer{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer w.end()
-	if c.Language == observe.MQSC {
+	if c.Language == mq.MQSC {
 		return w.change(ctx, c)
 	}
 	began := time.Now()
@@ -104,19 +105,19 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (observe.Answer, plu
 	if err == nil && result.code != 0 {
 		err = programFailed(result)
 	}
-	return outcome(ctx, c, began, observe.Answer{Body: result.both(), At: w.now()}, err)
+	return outcome(ctx, c, began, mq.Answer{Body: result.both(), At: w.now()}, err)
 }
 
 // refuse says why a command was not sent.
-func refuse(c plugins.Command, why string) (observe.Answer, plugins.State, error) {
-	q := observe.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}
-	return observe.Answer{}, plugins.Failed, &observe.Refused{Question: q, Why: why}
+func refuse(c plugins.Command, why string) (mq.Answer, plugins.State, error) {
+	q := mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}
+	return mq.Answer{}, plugins.Failed, &mq.Refused{Question: q, Why: why}
 }
 
 // images gives the argument list of rcdmqimg. Without -m it would be for the
 // machine's default queue manager.
 func (w *writer) images(c plugins.Command) ([]string, error) {
-	words, err := observe.ControlWords(c.Text)
+	words, err := classify.ControlWords(c.Text)
 	switch {
 	case err != nil:
 		return nil, err
@@ -132,7 +133,7 @@ func (w *writer) images(c plugins.Command) ([]string, error) {
 }
 
 // change sends one MQSC command.
-func (w *writer) change(ctx context.Context, c plugins.Command) (observe.Answer, plugins.State, error) {
+func (w *writer) change(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
 	began := time.Now()
 	ctx, cancel := limited(ctx, w.settings.Timeout)
 	defer cancel()
@@ -156,7 +157,7 @@ func limited(ctx context.Context, within time.Duration) (context.Context, contex
 // the system, and a program that could not be started, changed nothing; of
 // anything else nobody knows. What was not done in time was ended, with its
 // group.
-func outcome(ctx context.Context, c plugins.Command, began time.Time, answer observe.Answer, err error) (observe.Answer, plugins.State, error) {
+func outcome(ctx context.Context, c plugins.Command, began time.Time, answer mq.Answer, err error) (mq.Answer, plugins.State, error) {
 	var failed *failure
 	switch {
 	case err == nil:
@@ -174,8 +175,8 @@ func outcome(ctx context.Context, c plugins.Command, began time.Time, answer obs
 }
 
 // Migrate fails: only z/OS migrates segments.
-func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
-	return observe.Answer{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
+func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+	return mq.Answer{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
 // MarkArchived sends SET LOG ARCHIVED, and asks whether the queue manager still
@@ -186,18 +187,18 @@ func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (observe.Answ
 // code, that there is a message and none says E, S or T, and ARCHLOG afterwards
 // (reference, Multiplatforms 3.2). Where that is not told afterwards nobody knows:
 // the state is unknown, and who asks looks again.
-func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (observe.Answer, plugins.State, error) {
+func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
 	c, err := connect.MarkArchivedStatement(id)
 	if err == nil {
 		err = w.begin(ctx)
 	}
 	if err != nil {
-		return observe.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: %w", id, err)
+		return mq.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: %w", id, err)
 	}
 	defer w.end()
 	number, err := w.reportable(ctx, id)
 	if err != nil {
-		return observe.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: %w: %w", id, connect.ErrNotSent, err)
+		return mq.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: %w: %w", id, connect.ErrNotSent, err)
 	}
 	answer, state, err := w.change(ctx, c)
 	if state != plugins.Done {
@@ -207,7 +208,7 @@ func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (obser
 	if err != nil {
 		return answer, plugins.Unknown, fmt.Errorf("%s: it was accepted, and what the queue manager waits for now is not known: %w", c.Text, err)
 	}
-	if _, oldest, err := observe.ParseExtent(waits); err == nil && oldest == number {
+	if _, oldest, err := mq.ParseExtent(waits); err == nil && oldest == number {
 		return answer, plugins.Failed, fmt.Errorf("%s: it was accepted, and the queue manager still waits for it: ARCHLOG(%s)", c.Text, waits)
 	}
 	return answer, plugins.Done, nil

@@ -9,8 +9,8 @@ import (
 	"io/fs"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -40,19 +40,19 @@ func (w *writer) at(ctx context.Context, queueManager string) (*place, error) {
 // Remove unlinks one extent: an S file in the folder that the queue manager or
 // its qm.ini named, not the current one nor one that a restart reads by the
 // newest reading, and the very file that was judged.
-func (w *writer) Remove(ctx context.Context, r connect.Removal) (observe.Answer, plugins.State, error) {
+func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
 	if err := w.begin(ctx); err != nil {
-		return observe.Answer{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
+		return mq.Answer{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
 	}
 	defer w.end()
 	gone, err := w.remove(ctx, r)
 	switch {
 	case err == nil:
-		return observe.Answer{}, plugins.Done, nil
+		return mq.Answer{}, plugins.Done, nil
 	case gone: // it was told to go, and nobody said what became of it
-		return observe.Answer{}, plugins.Unknown, fmt.Errorf("deleting %s: %w", r.Segment, err)
+		return mq.Answer{}, plugins.Unknown, fmt.Errorf("deleting %s: %w", r.Segment, err)
 	}
-	return observe.Answer{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
+	return mq.Answer{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
 }
 
 // remove tells with an error whether the file may be gone all the same.
@@ -154,7 +154,7 @@ func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
 // works too where the queue manager has ended, since that is when a restart
 // needs it. connect.ErrThere says that a file of the name is there,
 // connect.ErrNotHere that another host may be writing that log.
-func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.Store, content io.Reader) (observe.Answer, error) {
+func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.Store, content io.Reader) (mq.Answer, error) {
 	id := copied.Segment
 	err := w.begin(ctx)
 	if err == nil {
@@ -162,9 +162,9 @@ func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.St
 		err = w.restore(ctx, copied, content)
 	}
 	if err != nil {
-		return observe.Answer{}, fmt.Errorf("restoring extent %s: %w", id, err)
+		return mq.Answer{}, fmt.Errorf("restoring extent %s: %w", id, err)
 	}
-	return observe.Answer{At: w.now()}, nil
+	return mq.Answer{At: w.now()}, nil
 }
 
 func (w *writer) restore(ctx context.Context, copied recovery.Copy, content io.Reader) error {
@@ -193,7 +193,7 @@ func (w *writer) restore(ctx context.Context, copied recovery.Copy, content io.R
 // ours looks whether the log is this host's to write into now: another host may
 // have taken it over since anybody looked. The error is connect.ErrNotHere.
 func (w *writer) ours(ctx context.Context, queueManager string) error {
-	target := observe.Target{Name: queueManager, Platform: observe.Multiplatforms}
+	target := mq.Target{Name: queueManager, Platform: mq.Multiplatforms}
 	state, why := multi.ReadHost(ctx, reader{w.machine}, target)
 	if err := ctx.Err(); err != nil {
 		return err
@@ -212,11 +212,11 @@ func (*writer) neighbour(ctx context.Context, p *place, number int) (string, err
 	}
 	nearest, distance := "", 0
 	for _, name := range names {
-		kind, other, err := observe.ParseExtent(name)
-		if err != nil || kind != observe.LogExtent || other == number {
+		kind, other, err := mq.ParseExtent(name)
+		if err != nil || kind != mq.LogExtent || other == number {
 			continue
 		}
-		if d := max(observe.ExtentDistance(number, other), observe.ExtentDistance(other, number)); nearest == "" || d < distance {
+		if d := max(mq.ExtentDistance(number, other), mq.ExtentDistance(other, number)); nearest == "" || d < distance {
 			nearest, distance = name, d
 		}
 	}

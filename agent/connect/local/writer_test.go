@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local/standin"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // both tries something on this machine, and through a prefix as in a container.
-func both(t *testing.T, m standin.Manager, try func(*testing.T, *station)) {
+func both(t *testing.T, m fakemq.Manager, try func(*testing.T, *station)) {
 	t.Helper()
 	for name, prefix := range map[string][]string{"this machine": nil, "prefix": {"env"}} {
 		t.Run(name, func(t *testing.T) {
@@ -32,7 +32,7 @@ func both(t *testing.T, m standin.Manager, try func(*testing.T, *station)) {
 // either is both, and where it has to be short this machine alone: for what is
 // the same whichever way files are reached. A command of a stand-in is the whole
 // program of the tests, which under the race detector is slow to start.
-func either(t *testing.T, m standin.Manager, try func(*testing.T, *station)) {
+func either(t *testing.T, m fakemq.Manager, try func(*testing.T, *station)) {
 	t.Helper()
 	if testing.Short() {
 		alone(t, m, try)
@@ -43,7 +43,7 @@ func either(t *testing.T, m standin.Manager, try func(*testing.T, *station)) {
 
 // alone tries it on this machine only: it does not depend on how files are
 // reached.
-func alone(t *testing.T, m standin.Manager, try func(*testing.T, *station)) {
+func alone(t *testing.T, m fakemq.Manager, try func(*testing.T, *station)) {
 	t.Helper()
 	try(t, newStation(t, m))
 }
@@ -118,29 +118,29 @@ func TestRemoveRefuses(t *testing.T) {
 // removes extents, and only where the folder is proven to be the log's.
 func TestRemoveRefusesTheLog(t *testing.T) {
 	for name, test := range map[string]struct {
-		manager standin.Manager
-		damage  func(*testing.T, *station, standin.Manager)
+		manager fakemq.Manager
+		damage  func(*testing.T, *station, fakemq.Manager)
 		want    error // nil: any
 		words   string
 	}{
-		"automatic":  {standin.Manager{Management: "Automatic"}, nil, ErrManaged, "Automatic"},
-		"archive":    {standin.Manager{Management: "Archive"}, nil, ErrManaged, "Archive"},
-		"replicated": {standin.Manager{LogType: "REPLICATED"}, nil, ErrManaged, "REPLICATED"},
-		"circular":   {standin.Manager{LogType: "CIRCULAR"}, nil, ErrManaged, "CIRCULAR"},
-		"no control file": {standin.Manager{}, func(t *testing.T, _ *station, m standin.Manager) {
+		"automatic":  {fakemq.Manager{Management: "Automatic"}, nil, ErrManaged, "Automatic"},
+		"archive":    {fakemq.Manager{Management: "Archive"}, nil, ErrManaged, "Archive"},
+		"replicated": {fakemq.Manager{LogType: "REPLICATED"}, nil, ErrManaged, "REPLICATED"},
+		"circular":   {fakemq.Manager{LogType: "CIRCULAR"}, nil, ErrManaged, "CIRCULAR"},
+		"no control file": {fakemq.Manager{}, func(t *testing.T, _ *station, m fakemq.Manager) {
 			must(t, os.Remove(filepath.Join(m.Log, "amqhlctl.lfh")))
 		}, ErrNotProven, "amqhlctl.lfh"},
-		"paths differ": {standin.Manager{}, func(t *testing.T, _ *station, m standin.Manager) {
+		"paths differ": {fakemq.Manager{}, func(t *testing.T, _ *station, m fakemq.Manager) {
 			edit(t, filepath.Join(m.Data, "qm.ini"), m.Log, m.Log+"2")
 		}, ErrNotProven, "LogPath"},
-		"no qm.ini": {standin.Manager{}, func(t *testing.T, _ *station, m standin.Manager) {
+		"no qm.ini": {fakemq.Manager{}, func(t *testing.T, _ *station, m fakemq.Manager) {
 			must(t, os.Remove(filepath.Join(m.Data, "qm.ini")))
 		}, nil, "qm.ini"},
-		"no stanza": {standin.Manager{}, func(t *testing.T, s *station, _ standin.Manager) {
-			must(t, s.host.Behave("dspmqinf", standin.Failing))
+		"no stanza": {fakemq.Manager{}, func(t *testing.T, s *station, _ fakemq.Manager) {
+			must(t, s.host.Behave("dspmqinf", fakemq.Failing))
 			edit(t, filepath.Join(s.host.Root, "mqs.ini"), "Name=QM1", "Name=QM2")
 		}, nil, "no stanza"},
-		"management unclear": {standin.Manager{}, func(t *testing.T, _ *station, m standin.Manager) {
+		"management unclear": {fakemq.Manager{}, func(t *testing.T, _ *station, m fakemq.Manager) {
 			edit(t, filepath.Join(m.Data, "qm.ini"), "LogManagement=Manual", "LogManagement=Perhaps")
 		}, nil, "unclear"},
 	} {
@@ -186,8 +186,8 @@ func TestNewestReading(t *testing.T) {
 	if _, state, err := w.Remove(t.Context(), s.removal(100)); state != plugins.Done {
 		t.Fatal(err)
 	}
-	s.change(func(m *standin.Manager) { m.Restart = 101 }) // of another incarnation
-	_, err := s.ask(observe.MQSC, "DISPLAY QMSTATUS ALL")
+	s.change(func(m *fakemq.Manager) { m.Restart = 101 }) // of another incarnation
+	_, err := s.ask(mq.MQSC, "DISPLAY QMSTATUS ALL")
 	s.must(err)
 	if _, state, err := w.Remove(t.Context(), s.removal(101)); state != plugins.Failed || !contains(err, "RECLOG(S0000101.LOG)") {
 		t.Errorf("%s, %v", state, err)
@@ -209,7 +209,7 @@ func TestFolderIsReplaced(t *testing.T) {
 
 // Case 17: over the wrap of the numbers it is the distance that counts.
 func TestRemoveOverTheWrap(t *testing.T) {
-	s := newStation(t, standin.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
+	s := newStation(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
 	w := s.writer()
 	for _, number := range []int{9999995, 9999996, 9999997} {
 		if _, state, err := w.Remove(t.Context(), s.removal(number)); state != plugins.Done {
@@ -241,7 +241,7 @@ func TestLinkedLog(t *testing.T) {
 	}
 	t.Chdir(filepath.Dir(s.log))
 	for _, path := range []string{s.log, "active", elsewhere} {
-		body, err := s.ask(observe.LogDir, path)
+		body, err := s.ask(mq.LogDir, path)
 		if err != nil || strings.Count(string(body), "\n") != 30 || !strings.Contains(string(body), "S0000101.LOG 65536 2") {
 			t.Errorf("%s: %v, %q", path, err, body)
 		}
@@ -250,7 +250,7 @@ func TestLinkedLog(t *testing.T) {
 
 // Case 36.
 func TestMarkArchived(t *testing.T) {
-	s := newStation(t, standin.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126, Reuse: []int{99}})
+	s := newStation(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126, Reuse: []int{99}})
 	w := s.gated()
 	for _, test := range []struct {
 		name  string
@@ -286,15 +286,15 @@ func TestMarkArchivedFails(t *testing.T) {
 	if _, state, err := s.writer().MarkArchived(t.Context(), s.id(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !contains(err, "Manual") {
 		t.Errorf("%s, %v", state, err)
 	}
-	c := plugins.Command{Language: observe.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
-	if _, state, err := s.gated().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*observe.Refused)) {
+	c := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
+	if _, state, err := s.gated().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.Refused)) {
 		t.Errorf("a release as a command: %s, %v", state, err)
 	}
 }
 
 func TestCommands(t *testing.T) {
 	s := newStation(t, case18())
-	images := plugins.Command{Language: observe.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
+	images := plugins.Command{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
 	if answer, state, err := s.gated().Do(t.Context(), images); state != plugins.Done || !bytes.Contains(answer.Body, []byte("recorded")) {
 		t.Errorf("%s, %v, %q", state, err, answer.Body)
 	}
@@ -304,7 +304,7 @@ func TestCommands(t *testing.T) {
 	if calls := s.calls(); !slices.Equal(calls, []string{"rcdmqimg -m QM.1 -t all *"}) {
 		t.Errorf("ran %q", calls)
 	}
-	s.change(func(m *standin.Manager) { m.ImageCode = 28 })
+	s.change(func(m *fakemq.Manager) { m.ImageCode = 28 })
 	if _, state, err := s.writer().Do(t.Context(), images); state != plugins.Failed || !contains(err, "exit code 28") {
 		t.Errorf("%s, %v", state, err)
 	}
@@ -313,16 +313,16 @@ func TestCommands(t *testing.T) {
 	}
 	before := s.calls()
 	for _, c := range []plugins.Command{
-		{Language: observe.CTL, QueueManager: s.name, Text: "rcdmqimg -t all '*'"},
-		{Language: observe.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM2 -t all '*'"},
-		{Language: observe.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM.1 -m QM2 -t all '*'"},
-		{Language: observe.CTL, QueueManager: s.name, Text: "rcrmqobj -m QM.1 -t all '*'"},
-		{Language: observe.CTL, QueueManager: s.name, Text: "rm x"},
-		{Language: observe.MQSC, QueueManager: s.name, Text: "DISPLAY QMGR"},
-		{Language: observe.MQSC, QueueManager: s.name, Text: "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)"},
-		{Language: observe.CL, QueueManager: s.name, Text: "RCDMQMIMG MQMNAME(X)"},
+		{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -t all '*'"},
+		{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM2 -t all '*'"},
+		{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM.1 -m QM2 -t all '*'"},
+		{Language: mq.CTL, QueueManager: s.name, Text: "rcrmqobj -m QM.1 -t all '*'"},
+		{Language: mq.CTL, QueueManager: s.name, Text: "rm x"},
+		{Language: mq.MQSC, QueueManager: s.name, Text: "DISPLAY QMGR"},
+		{Language: mq.MQSC, QueueManager: s.name, Text: "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)"},
+		{Language: mq.CL, QueueManager: s.name, Text: "RCDMQMIMG MQMNAME(X)"},
 	} {
-		if _, state, err := s.writer().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*observe.Refused)) {
+		if _, state, err := s.writer().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.Refused)) {
 			t.Errorf("%s: %s, %v", c.Text, state, err)
 		}
 	}
@@ -333,10 +333,10 @@ func TestCommands(t *testing.T) {
 
 // Of every command one of three things is known.
 func TestOutcomes(t *testing.T) {
-	wants := map[standin.Behaviour]plugins.State{
-		"": plugins.Done, standin.Refusing: plugins.Failed, standin.Failing: plugins.Failed,
-		standin.Hanging: plugins.Unknown, standin.Stubborn: plugins.Unknown, standin.Half: plugins.Unknown,
-		standin.German: plugins.Unknown, standin.Killed: plugins.Unknown, standin.Another: plugins.Unknown, standin.Garbage: plugins.Unknown,
+	wants := map[fakemq.Behaviour]plugins.State{
+		"": plugins.Done, fakemq.Refusing: plugins.Failed, fakemq.Failing: plugins.Failed,
+		fakemq.Hanging: plugins.Unknown, fakemq.Stubborn: plugins.Unknown, fakemq.Half: plugins.Unknown,
+		fakemq.German: plugins.Unknown, fakemq.Killed: plugins.Unknown, fakemq.Another: plugins.Unknown, fakemq.Garbage: plugins.Unknown,
 	}
 	type outcome struct {
 		state plugins.State
@@ -344,7 +344,7 @@ func TestOutcomes(t *testing.T) {
 		late  bool
 	}
 	var mu sync.Mutex
-	outcomes := map[standin.Behaviour]outcome{}
+	outcomes := map[fakemq.Behaviour]outcome{}
 	var all sync.WaitGroup
 	for how := range wants {
 		s := newStation(t, case18())
@@ -352,7 +352,7 @@ func TestOutcomes(t *testing.T) {
 		w := s.writer()
 		all.Go(func() {
 			ctx, cancel := context.WithCancel(t.Context())
-			if how == standin.Hanging || how == standin.Stubborn {
+			if how == fakemq.Hanging || how == fakemq.Stubborn {
 				ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 			}
 			defer cancel()

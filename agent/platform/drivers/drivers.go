@@ -8,18 +8,18 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/ibmi"
 	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/agent/platform/zos"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
-var all = map[observe.Platform]platform.Driver{
-	observe.IBMi:           ibmi.Driver{},
-	observe.Multiplatforms: multi.Driver{},
-	observe.ZOS:            zos.Driver{},
+var all = map[mq.Platform]platform.Driver{
+	mq.IBMi:           ibmi.Driver{},
+	mq.Multiplatforms: multi.Driver{},
+	mq.ZOS:            zos.Driver{},
 }
 
 // For returns the driver of a target. Platform names are validated when a target
 // is parsed, so For panics on an unknown one.
-func For(target observe.Target) platform.Driver {
+func For(target mq.Target) platform.Driver {
 	driver, ok := all[target.Platform]
 	if !ok {
 		panic(fmt.Sprintf("no driver for the platform of target %s", target))

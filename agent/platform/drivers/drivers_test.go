@@ -5,29 +5,30 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // unreachable answers no query, and fails the test on any that is not read-only.
 type unreachable struct{ t *testing.T }
 
-func (u unreachable) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
-	if class, _, err := observe.Classify(q.Language, q.Text); err != nil || class != observe.Display {
+func (u unreachable) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	if class, _, err := classify.Classify(q.Language, q.Text); err != nil || class != classify.Display {
 		u.t.Errorf("%s is not read-only: %s, %v", q, class, err)
 	}
 	if q.Language.OfHost() {
-		return observe.Answer{}, nil
+		return mq.Answer{}, nil
 	}
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
 func TestUnreachableTarget(t *testing.T) {
-	for _, target := range []observe.Target{
-		{Name: "QM1", Platform: observe.IBMi},
-		{Name: "QM1", Platform: observe.Multiplatforms},
-		{Name: "QSG1", Platform: observe.ZOS, Group: true, Members: []string{"QM01", "QM02"}},
+	for _, target := range []mq.Target{
+		{Name: "QM1", Platform: mq.IBMi},
+		{Name: "QM1", Platform: mq.Multiplatforms},
+		{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QM01", "QM02"}},
 	} {
 		t.Run(target.String(), func(t *testing.T) {
 			task := platform.Retention{Promise: recovery.Promise{Strategy: recovery.Conservative}}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -48,7 +48,7 @@ type site struct {
 const mostReceivers = 64
 
 // siteOf reads where a queue manager's objects are from what could be learned.
-func siteOf(target observe.Target, facts ibmi.JournalFacts) site {
+func siteOf(target mq.Target, facts ibmi.JournalFacts) site {
 	j := facts.Journal
 	s := site{
 		library: cmp.Or(j.Library, target.Library, "QM"+target.Name),

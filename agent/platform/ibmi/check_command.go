@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // deleteCommand lets receivers go. No display may name it ([observe.Classify]),
@@ -20,13 +20,13 @@ var enough = []string{"*USE", "*CHANGE", "*ALL"}
 // person counts; else what its group QMQMADM has where it shows, else what
 // everybody may.
 func (c *checker) testCommand(row *platform.Checked, a authority, words []string) {
-	body, err := c.ask(row, observe.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+a.object.name+"' AND OBJECT_TYPE='*CMD'")
+	body, err := c.ask(row, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+a.object.name+"' AND OBJECT_TYPE='*CMD'")
 	if err != nil {
 		row.Verdict = platform.Unknown
 		_, row.Detail = reasonOf(err)
 		return
 	}
-	t, err := observe.ReadTable(body)
+	t, err := mq.ReadTable(body)
 	if err != nil {
 		row.Verdict, row.Detail = platform.Unknown, err.Error()
 		return
@@ -52,7 +52,7 @@ func (c *checker) testCommand(row *platform.Checked, a authority, words []string
 
 // suffices tells whether a row of OBJECT_PRIVILEGES holds *USE: as one of the
 // sets, or one by one.
-func suffices(found observe.Row) platform.Verdict {
+func suffices(found mq.Row) platform.Verdict {
 	switch word := strings.ToUpper(found.Text("OBJECT_AUTHORITY")); {
 	case slices.Contains(enough, word):
 		return platform.Yes

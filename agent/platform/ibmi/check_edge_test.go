@@ -11,7 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -20,16 +20,16 @@ import (
 // id of a message is a failure.
 type says map[string]string
 
-func (s says) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
+func (s says) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	for begin, body := range s {
 		if strings.HasPrefix(q.Text, begin) {
 			if messageID.MatchString(body) {
-				return observe.Answer{}, &observe.Failed{Question: q, Body: []byte(body)}
+				return mq.Answer{}, &mq.Failed{Question: q, Body: []byte(body)}
 			}
-			return observe.Answer{Body: []byte(body)}, nil
+			return mq.Answer{Body: []byte(body)}, nil
 		}
 	}
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
 func TestCheckAuthority(t *testing.T) {
@@ -144,7 +144,7 @@ func TestCheckOfManyReceivers(t *testing.T) {
 	for range 1000 {
 		facts.Receivers = append(facts.Receivers, ibmi.Receiver{ID: recovery.SegmentID{Library: "QMX", Name: "AMQB000001"}})
 	}
-	s := siteOf(observe.Target{Name: "X", Platform: observe.IBMi}, facts)
+	s := siteOf(mq.Target{Name: "X", Platform: mq.IBMi}, facts)
 	c := &checker{ctx: t.Context(), reader: says{"CHKOBJ": ""}, who: profile{name: "MQHK"}}
 	for _, a := range s.authorities(nil, c.who) {
 		if a.object.kind != "*JRNRCV" {
@@ -211,7 +211,7 @@ func TestCheckStatementsOfForeignNames(t *testing.T) {
 func TestCheckCanceled(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := platform.Check(ended, Driver{}, observe.Target{Name: "Q", Platform: observe.IBMi}, says{}, platform.Needs{}); !errors.Is(err, context.Canceled) {
+	if _, err := platform.Check(ended, Driver{}, mq.Target{Name: "Q", Platform: mq.IBMi}, says{}, platform.Needs{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
 }
@@ -227,7 +227,7 @@ func TestCheckProfileShows(t *testing.T) {
 			t.Errorf("%q: %q, want %q", printed, got, want)
 		}
 	}
-	target := observe.Target{Name: "ORDERS", Platform: observe.IBMi}
+	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	rows, err := platform.Check(t.Context(), Driver{}, target, says{"DSPUSRPRF": "User profile . . . :   MQ\x1bHK\n", "CHKOBJ": "CPF9802: Not authorized."}, platform.Needs{})
 	if err != nil || len(grants(rows)) == 0 {
 		t.Fatalf("%v, %+v", err, rows)

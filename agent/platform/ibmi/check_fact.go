@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 )
 
@@ -18,7 +18,7 @@ type fact struct {
 	what     string
 	uses     []platform.Use
 	wanted   bool
-	language observe.Language
+	language mq.Language
 	text     string
 	// judge says what is wrong with an answer; empty: nothing. nil: any
 	// answer will do.
@@ -33,22 +33,22 @@ type fact struct {
 func (s site) facts(who profile) []fact {
 	plan := []platform.Use{platform.ForPlan}
 	rows := []fact{
-		{what: "mqs.ini", uses: plan, wanted: true, language: observe.File, text: mqsIni,
+		{what: "mqs.ini", uses: plan, wanted: true, language: mq.File, text: mqsIni,
 			grant: "CHGAUT OBJ('" + mqsIni + "') USER(" + who.name + ") DTAAUT(*R)"},
-		{what: "JOURNAL_INFO shows the journal", uses: plan, language: observe.SQL,
+		{what: "JOURNAL_INFO shows the journal", uses: plan, language: mq.SQL,
 			text:  "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + s.library + "'",
 			judge: tableWith(1, "JOURNAL_NAME", "JOURNAL_LIBRARY", "NUMBER_JOURNAL_RECEIVERS")},
-		{what: "JOURNAL_RECEIVER_INFO lists the receivers", uses: plan, language: observe.SQL,
+		{what: "JOURNAL_RECEIVER_INFO lists the receivers", uses: plan, language: mq.SQL,
 			text:  "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='" + s.library + "' JOURNAL_NAME='" + s.journal + "'",
 			judge: s.whole},
-		{what: "AMQJRNINF can be read", uses: plan, language: observe.UsrSpc, text: s.library + "/AMQJRNINF", judge: published},
-		{what: "MESSAGE_QUEUE_INFO answers", uses: plan, wanted: true, language: observe.SQL,
+		{what: "AMQJRNINF can be read", uses: plan, language: mq.UsrSpc, text: s.library + "/AMQJRNINF", judge: published},
+		{what: "MESSAGE_QUEUE_INFO answers", uses: plan, wanted: true, language: mq.SQL,
 			text:  "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='" + s.library + "' MESSAGE_QUEUE_NAME='QMQMMSG'",
 			judge: tableWith(0, "MESSAGE_ID", "MESSAGE_TEXT", "MESSAGE_TIMESTAMP")},
-		{what: "the queue manager tells its status", uses: plan, wanted: true, language: observe.MQSC, text: "DISPLAY QMSTATUS ALL", grant: who.join()},
-		{what: "the queues tell their depth", uses: []platform.Use{platform.ForImages}, language: observe.MQSC,
+		{what: "the queue manager tells its status", uses: plan, wanted: true, language: mq.MQSC, text: "DISPLAY QMSTATUS ALL", grant: who.join()},
+		{what: "the queues tell their depth", uses: []platform.Use{platform.ForImages}, language: mq.MQSC,
 			text: "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", grant: who.join()},
-		{what: "room in the ASP", uses: []platform.Use{platform.ForImages}, language: observe.Space, text: "*SYSTEM"},
+		{what: "room in the ASP", uses: []platform.Use{platform.ForImages}, language: mq.Space, text: "*SYSTEM"},
 	}
 	return rows
 }
@@ -57,7 +57,7 @@ func (s site) facts(who profile) []fact {
 // rows at least.
 func tableWith(rows int, columns ...string) func([]byte) string {
 	return func(body []byte) string {
-		t, err := observe.ReadTable(body)
+		t, err := mq.ReadTable(body)
 		switch {
 		case err != nil:
 			return err.Error()
@@ -146,15 +146,15 @@ func (c *checker) run() []platform.Checked {
 // checker asks one target.
 type checker struct {
 	ctx    context.Context
-	target observe.Target
-	reader observe.Asker
+	target mq.Target
+	reader mq.Asker
 	needs  platform.Needs
 	who    profile
 }
 
 // ask asks a question and notes it.
-func (c *checker) ask(row *platform.Checked, language observe.Language, text string) ([]byte, error) {
-	q := observe.Question{Language: language, QueueManager: c.target.Name, Text: text}
+func (c *checker) ask(row *platform.Checked, language mq.Language, text string) ([]byte, error) {
+	q := mq.Question{Language: language, QueueManager: c.target.Name, Text: text}
 	row.Questions = append(row.Questions, q.String())
 	answer, err := c.reader.Ask(c.ctx, q)
 	return answer.Body, err

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // The messages that tell why something can't be used. Others tell nothing.
@@ -33,7 +33,7 @@ const (
 // reasonOf reads why a question failed, and what the system said.
 func reasonOf(err error) (reason, string) {
 	line := platform.FailureText(err)
-	if !errors.As(err, new(*observe.Failed)) {
+	if !errors.As(err, new(*mq.Failed)) {
 		return noReason, line
 	}
 	found := messageID.FindStringSubmatch(line)
@@ -96,7 +96,7 @@ func (c *checker) test(row *platform.Checked, a authority, o object, words []str
 	}
 	text, err := checkObject(o, words)
 	if err == nil {
-		_, err = c.ask(row, observe.CL, text)
+		_, err = c.ask(row, mq.CL, text)
 	}
 	if err == nil || row.Verdict == platform.No {
 		return

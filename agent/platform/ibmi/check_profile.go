@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -65,7 +65,7 @@ func readProfile(printed string) profile {
 // identify asks who asks.
 func (c *checker) identify() platform.Checked {
 	row := platform.Checked{What: "user profile", For: []platform.Use{platform.ForPlan}, Wanted: true, Verdict: platform.Unknown}
-	body, err := c.ask(&row, observe.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
+	body, err := c.ask(&row, mq.CL, "DSPUSRPRF USRPRF(*CURRENT) TYPE(*BASIC) OUTPUT(*PRINT)")
 	if err == nil {
 		c.who = readProfile(string(body))
 	} else if _, said := reasonOf(err); strings.HasPrefix(said, "CPF2204") { // there is no such profile

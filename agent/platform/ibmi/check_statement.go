@@ -3,7 +3,7 @@ package ibmi
 import (
 	"slices"
 
-	"github.com/mqhk/mqhk/core/cl"
+	"github.com/mqhk/mqhk/core/format/cl"
 )
 
 // authorityOrder is the order in which authorities are written, those of GRTOBJAUT.

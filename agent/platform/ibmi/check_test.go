@@ -13,7 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
@@ -243,7 +243,7 @@ func (h *housekeeper) plan() error {
 	reader, err := h.user.Reader(h.t.Context(), h.target("ORDERS"))
 	h.must(err)
 	for _, q := range []string{"QMORDERS/QMQMMSG", "QSYS/QSYSOPR"} {
-		_, failed := reader.Ask(h.t.Context(), observe.Question{Language: observe.CL, QueueManager: "ORDERS", Text: "DSPMSG MSGQ(" + q + ") OUTPUT(*PRINT)"})
+		_, failed := reader.Ask(h.t.Context(), mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DSPMSG MSGQ(" + q + ") OUTPUT(*PRINT)"})
 		err = errors.Join(err, failed)
 	}
 	return errors.Join(err, reader.Close())
@@ -294,6 +294,6 @@ func (h *housekeeper) write(do func(context.Context, connect.Writer) error) erro
 }
 
 func (h *housekeeper) do(ctx context.Context, w connect.Writer, text string) error {
-	_, _, err := w.Do(ctx, plugins.Command{Language: observe.CL, QueueManager: "ORDERS", Text: text})
+	_, _, err := w.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: text})
 	return err
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -67,7 +67,7 @@ func TestRestoreStatements(t *testing.T) {
 		t.Fatalf("%d statements", len(commands))
 	}
 	for i, c := range commands {
-		if c.Text != want[i] || c.Language != observe.CL || c.QueueManager != "ORDERS" {
+		if c.Text != want[i] || c.Language != mq.CL || c.QueueManager != "ORDERS" {
 			t.Errorf("got  %+v\nwant %s", c, want[i])
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -24,7 +24,7 @@ type Driver struct{}
 func (Driver) Info() platform.Info { return platform.Info{SaveFiles: true} }
 
 // Observe reads the queue manager's journal.
-func (Driver) Observe(ctx context.Context, asker observe.Asker, target observe.Target, _ platform.Retention) (platform.Snapshot, error) {
+func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
 	facts, err := ibmi.ReadJournal(ctx, asker, target)
 	if err != nil {
 		return platform.Snapshot{}, err
@@ -43,7 +43,7 @@ func (Driver) Observe(ctx context.Context, asker observe.Asker, target observe.T
 	return s, nil
 }
 
-func stampText(s observe.Stamp) string {
+func stampText(s mq.Stamp) string {
 	if s.IsZero() {
 		return ""
 	}
@@ -77,7 +77,7 @@ func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([
 		}
 		return []plugins.Command{s.Create, s.Save}, nil
 	default:
-		return nil, fmt.Errorf("%s %s: there is no statement for it on %s", action.Kind, action.Object, observe.IBMi)
+		return nil, fmt.Errorf("%s %s: there is no statement for it on %s", action.Kind, action.Object, mq.IBMi)
 	}
 }
 
@@ -92,7 +92,7 @@ func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]plug
 }
 
 // Preflight tests the user profile, the queries of a plan and the object authorities.
-func (Driver) Preflight(ctx context.Context, asker observe.Asker, target observe.Target, needs platform.Needs) []platform.Checked {
+func (Driver) Preflight(ctx context.Context, asker mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
 	c := &checker{ctx: ctx, target: target, reader: asker, needs: needs}
 	return c.run()
 }

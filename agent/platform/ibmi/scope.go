@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/cl"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -15,11 +15,11 @@ import (
 // objects. A job on IBM i reaches every queue manager of the system, so the text
 // decides. If the queue manager library is unknown (empty), commands that must
 // name it are rejected.
-func (Driver) CheckScope(target observe.Target, library string, c plugins.Command) error {
+func (Driver) CheckScope(target mq.Target, library string, c plugins.Command) error {
 	switch {
 	case c.QueueManager != target.Name:
 		return fmt.Errorf("it is for queue manager %q, not for %s", c.QueueManager, target.Name)
-	case c.Language != observe.CL:
+	case c.Language != mq.CL:
 		return errors.New("IBM i is changed by CL commands")
 	}
 	command, err := cl.Parse(c.Text)

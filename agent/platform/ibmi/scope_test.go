@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 func TestScope(t *testing.T) {
-	orders := observe.Target{Name: "ORDERS", Platform: observe.IBMi}
+	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	tests := []struct {
 		text string
 		want string // part of the error; empty: it is aimed
@@ -78,17 +78,17 @@ func TestScope(t *testing.T) {
 // What the text says is not all: whom it is for, in which language, and what
 // is known of the target count too.
 func TestScopeAt(t *testing.T) {
-	orders := observe.Target{Name: "ORDERS", Platform: observe.IBMi}
+	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	attach, record := "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)"
 	for _, test := range []struct {
 		name    string
-		target  observe.Target
+		target  mq.Target
 		library string
 		command plugins.Command
 		want    string
 	}{
 		{"for another", orders, "QMORDERS", command("PAY", attach), `queue manager "PAY"`},
-		{"no CL", orders, "QMORDERS", plugins.Command{Language: observe.MQSC, QueueManager: "ORDERS", Text: attach}, "CL commands"},
+		{"no CL", orders, "QMORDERS", plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: attach}, "CL commands"},
 		{"library not known", orders, "", command("ORDERS", attach), "library of queue manager ORDERS is not known"},
 		{"library not known, save", orders, "", command("ORDERS", "SAVOBJ OBJ(A) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/A)"), "is not known"},
 		{"library not needed", orders, "", command("ORDERS", record), ""},
@@ -104,10 +104,10 @@ func TestScopeAt(t *testing.T) {
 // aimed there; where the system does not tell, nothing is sent.
 func TestLibraryIsAsked(t *testing.T) {
 	s := newStation(t, "ORDERS", "PAY")
-	target := observe.Target{Name: "ORDERS", Platform: observe.IBMi}
+	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	w, err := s.gate.Writer(t.Context(), target, Driver{})
 	s.must(err)
-	if _, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Failed || !errors.As(err, new(*observe.Refused)) {
+	if _, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Failed || !errors.As(err, new(*mq.Refused)) {
 		t.Errorf("state %s, error %v", state, err)
 	}
 	if _, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Done {
@@ -125,7 +125,7 @@ func TestLibraryIsAsked(t *testing.T) {
 	w, err = gate.Writer(t.Context(), target, Driver{})
 	s.must(err)
 	_, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"))
-	if state != plugins.Failed || !errors.As(err, new(*observe.Refused)) || !strings.Contains(err.Error(), "library of queue manager ORDERS is not known") || sent != 0 {
+	if state != plugins.Failed || !errors.As(err, new(*mq.Refused)) || !strings.Contains(err.Error(), "library of queue manager ORDERS is not known") || sent != 0 {
 		t.Errorf("state %s, error %v, %d sent", state, err, sent)
 	}
 }
@@ -143,9 +143,9 @@ type counter struct {
 	sent *int
 }
 
-func (c counter) Do(context.Context, plugins.Command) (observe.Answer, plugins.State, error) {
+func (c counter) Do(context.Context, plugins.Command) (mq.Answer, plugins.State, error) {
 	*c.sent++
-	return observe.Answer{}, plugins.Done, nil
+	return mq.Answer{}, plugins.Done, nil
 }
 
 // No text is aimed at two queue managers, but for one that makes a save file.
@@ -158,8 +158,8 @@ func FuzzScope(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		orders := Driver{}.CheckScope(observe.Target{Name: "ORDERS", Platform: observe.IBMi}, "QMORDERS", command("ORDERS", text))
-		pay := Driver{}.CheckScope(observe.Target{Name: "PAY", Platform: observe.IBMi}, "QMPAY", command("PAY", text))
+		orders := Driver{}.CheckScope(mq.Target{Name: "ORDERS", Platform: mq.IBMi}, "QMORDERS", command("ORDERS", text))
+		pay := Driver{}.CheckScope(mq.Target{Name: "PAY", Platform: mq.IBMi}, "QMPAY", command("PAY", text))
 		if orders == nil && pay == nil && !strings.Contains(strings.ToUpper(text), "CRTSAVF") {
 			t.Errorf("%q is aimed at both", text)
 		}

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // The questions of a plan on Multiplatforms, in the words in which core/observe
@@ -34,12 +34,12 @@ const running = "RUNNING"
 // hostCheck checks a queue manager on Multiplatforms.
 type hostCheck struct {
 	ctx    context.Context
-	target observe.Target
-	reader observe.Asker
+	target mq.Target
+	reader mq.Asker
 	needs  platform.Needs
 
 	rows    []platform.Checked
-	answers map[observe.Question]told
+	answers map[mq.Question]told
 
 	who        identity
 	status     mqsc.Object // of DISPLAY QMSTATUS; no attributes: not told
@@ -60,8 +60,8 @@ type told struct {
 }
 
 // look asks a question, once for all rows that want to know.
-func (h *hostCheck) look(row *platform.Checked, language observe.Language, text string) ([]byte, error) {
-	q := observe.Question{Language: language, QueueManager: h.target.Name, Text: text}
+func (h *hostCheck) look(row *platform.Checked, language mq.Language, text string) ([]byte, error) {
+	q := mq.Question{Language: language, QueueManager: h.target.Name, Text: text}
 	row.Questions = append(row.Questions, q.String())
 	if known, ok := h.answers[q]; ok {
 		return known.body, known.err
@@ -89,22 +89,22 @@ func (h *hostCheck) test(what string, wanted bool, uses []platform.Use, test fun
 // learn finds out what the rows speak of.
 func (h *hostCheck) learn() {
 	var none platform.Checked
-	if body, err := h.look(&none, observe.CTL, "id"); err == nil {
+	if body, err := h.look(&none, mq.CTL, "id"); err == nil {
 		h.who = readIdentity(string(body))
 	}
 	h.status, _ = h.readStatus(&none)
 	h.data, h.dataFrom, _ = h.findData(&none)
-	if body, err := h.look(&none, observe.File, h.qmIni()); err == nil {
+	if body, err := h.look(&none, mq.File, h.qmIni()); err == nil {
 		h.ini, h.iniRead = mqini.Log(mqini.Parse(body)), true
 	}
 	h.directory = h.findLog()
-	if body, err := h.look(&none, observe.LogDir, h.directory); err == nil {
+	if body, err := h.look(&none, mq.LogDir, h.directory); err == nil {
 		h.extents, h.controlled = extentsOf(body)
 	}
-	if body, err := h.look(&none, observe.LogDir, above(h.directory)); err == nil {
+	if body, err := h.look(&none, mq.LogDir, above(h.directory)); err == nil {
 		for _, f := range readFiles(body) {
 			h.controlled = h.controlled || f.name == logControl
-			if _, name := observe.SplitPath(h.directory); f.name == name {
+			if _, name := mq.SplitPath(h.directory); f.name == name {
 				h.itself = f
 			}
 		}
@@ -116,7 +116,7 @@ func (h *hostCheck) learn() {
 func (h *hostCheck) readStatus(row *platform.Checked) (mqsc.Object, error) {
 	var failed error
 	for _, text := range []string{statusText, statusOfLogText} {
-		body, err := h.look(row, observe.MQSC, text)
+		body, err := h.look(row, mq.MQSC, text)
 		if err != nil {
 			failed = cmp.Or(failed, err)
 			continue
@@ -141,9 +141,9 @@ func (h *hostCheck) readStatus(row *platform.Checked) (mqsc.Object, error) {
 // did.
 func (h *hostCheck) findData(row *platform.Checked) (data, from string, failed error) {
 	for _, source := range []struct {
-		language observe.Language
+		language mq.Language
 		text     string
-	}{{observe.File, managersFile}, {observe.CTL, "dspmqinf " + h.target.Name}} {
+	}{{mq.File, managersFile}, {mq.CTL, "dspmqinf " + h.target.Name}} {
 		body, err := h.look(row, source.language, source.text)
 		if err != nil {
 			failed = cmp.Or(failed, err)
@@ -163,7 +163,7 @@ func (h *hostCheck) findData(row *platform.Checked) (data, from string, failed e
 	return defaultData + mqini.MangledName(h.target.Name), "", failed
 }
 
-func (h *hostCheck) qmIni() string { return observe.JoinPath(h.data, "qm.ini") }
+func (h *hostCheck) qmIni() string { return mq.JoinPath(h.data, "qm.ini") }
 
 // findLog gives the directory of the extents: as the queue manager tells it, by
 // qm.ini, or where it usually is.
@@ -179,7 +179,7 @@ func (h *hostCheck) findLog() string {
 
 // above gives the directory that a directory is in.
 func above(path string) string {
-	parent, _ := observe.SplitPath(path)
+	parent, _ := mq.SplitPath(path)
 	return parent
 }
 
@@ -229,7 +229,7 @@ func (h *hostCheck) stateText() string { return "dspmq -m " + h.target.Name + " 
 // plainly tells whether the queue manager runs on this host, as far as an answer
 // tells: by its own status, else by dspmq (reference, Multiplatforms, trap 18).
 func (h *hostCheck) plainly(row *platform.Checked) {
-	body, err := h.look(row, observe.CTL, h.stateText())
+	body, err := h.look(row, mq.CTL, h.stateText())
 	state, ok := h.status.Get("STATUS")
 	if ok {
 		row.Verdict = verdictOf(state == running)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // logControl is the log control file.
@@ -45,7 +45,7 @@ func readFiles(body []byte) []file {
 // is among its files.
 func extentsOf(body []byte) (extents []file, controlled bool) {
 	for _, f := range readFiles(body) {
-		if kind, _, err := observe.ParseExtent(f.name); err == nil && kind == observe.LogExtent {
+		if kind, _, err := mq.ParseExtent(f.name); err == nil && kind == mq.LogExtent {
 			extents = append(extents, f)
 		}
 		controlled = controlled || f.name == logControl

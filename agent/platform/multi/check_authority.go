@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // authorities adds what acting needs beside the facts.
@@ -37,7 +37,7 @@ func (h *hostCheck) authorities() {
 
 func (h *hostCheck) testNoDelete(row *platform.Checked) {
 	_, _ = h.readStatus(row)
-	_, _ = h.look(row, observe.File, h.qmIni())
+	_, _ = h.look(row, mq.File, h.qmIni())
 	row.Verdict = platform.Yes
 }
 
@@ -48,7 +48,7 @@ func (h *hostCheck) testDelete(row *platform.Checked) {
 	if row.Verdict != platform.Yes || !h.itself.stickyBit() || h.who.root() || h.who.is(h.itself.owner) {
 		return
 	}
-	_, err := h.look(row, observe.LogDir, h.directory)
+	_, err := h.look(row, mq.LogDir, h.directory)
 	switch {
 	case err != nil:
 		row.Verdict = platform.Unknown
@@ -64,8 +64,8 @@ func (h *hostCheck) testDelete(row *platform.Checked) {
 // testWrite tests writing and entering. Of a directory that is not there nobody
 // may do either, the superuser neither.
 func (h *hostCheck) testWrite(row *platform.Checked) {
-	_, errWho := h.look(row, observe.CTL, "id")
-	_, errList := h.look(row, observe.LogDir, above(h.directory))
+	_, errWho := h.look(row, mq.CTL, "id")
+	_, errList := h.look(row, mq.LogDir, above(h.directory))
 	if !h.testThere(row, errList) {
 		return
 	}
@@ -86,7 +86,7 @@ func (h *hostCheck) testWrite(row *platform.Checked) {
 // error is that of the list that it would stand in. For the superuser it is
 // enough that it is there.
 func (h *hostCheck) testThere(row *platform.Checked, errList error) bool {
-	_, err := h.look(row, observe.LogDir, h.directory)
+	_, err := h.look(row, mq.LogDir, h.directory)
 	switch f := h.itself; {
 	case f.name == "" && err != nil && errList == nil:
 		row.Verdict, row.Detail = platform.No, "it is not there: "+above(h.directory)+" was listed"
@@ -108,12 +108,12 @@ func (h *hostCheck) testThere(row *platform.Checked, errList error) bool {
 
 // testExtents tests reading of each extent. The worst counts.
 func (h *hostCheck) testExtents(row *platform.Checked) {
-	_, err := h.look(row, observe.LogDir, h.directory)
+	_, err := h.look(row, mq.LogDir, h.directory)
 	if err != nil {
 		h.failed(row, err, h.joinAdministrators)
 		return
 	}
-	_, _ = h.look(row, observe.CTL, "id")
+	_, _ = h.look(row, mq.CTL, "id")
 	if len(h.extents) == 0 {
 		row.Detail = "no extent is listed"
 		return
@@ -140,7 +140,7 @@ func (h *hostCheck) testExtents(row *platform.Checked) {
 // testChange tests the authority to change the queue manager, which SET LOG
 // needs (IBM Documentation, "SET LOG on Multiplatforms").
 func (h *hostCheck) testChange(row *platform.Checked) {
-	_, err := h.look(row, observe.CTL, "id")
+	_, err := h.look(row, mq.CTL, "id")
 	if err != nil || !h.who.known {
 		row.Detail = "it is not known who asks"
 		return
@@ -152,7 +152,7 @@ func (h *hostCheck) testChange(row *platform.Checked) {
 		row.Verdict = platform.Yes
 		return
 	}
-	body, err := h.look(row, observe.CTL, "dspmqaut -m "+h.target.Name+" -t qmgr -p "+h.who.name)
+	body, err := h.look(row, mq.CTL, "dspmqaut -m "+h.target.Name+" -t qmgr -p "+h.who.name)
 	if err != nil {
 		_, row.Detail = hostReason(err)
 		return
@@ -168,8 +168,8 @@ func (h *hostCheck) testChange(row *platform.Checked) {
 // testOwner tests that what the user makes belongs to whom the extents belong:
 // the queue manager could not open another's, and only root gives files away.
 func (h *hostCheck) testOwner(row *platform.Checked) {
-	_, _ = h.look(row, observe.CTL, "id")
-	_, err := h.look(row, observe.LogDir, h.directory)
+	_, _ = h.look(row, mq.CTL, "id")
+	_, err := h.look(row, mq.LogDir, h.directory)
 	at := slices.IndexFunc(h.extents, func(f file) bool { return f.owner != "" })
 	switch {
 	case err != nil:
@@ -192,7 +192,7 @@ func (h *hostCheck) testOwner(row *platform.Checked) {
 // both: then nobody may change it. Where it only has ended dspmq shows it.
 func (h *hostCheck) testNone(row *platform.Checked) bool {
 	_, errStatus := h.readStatus(row)
-	_, err := h.look(row, observe.CTL, h.stateText())
+	_, err := h.look(row, mq.CTL, h.stateText())
 	if errStatus == nil || err == nil {
 		return false
 	}
@@ -207,7 +207,7 @@ func (h *hostCheck) testNone(row *platform.Checked) bool {
 
 // testMember tests membership of mqm, which rcdmqimg wants.
 func (h *hostCheck) testMember(row *platform.Checked) {
-	_, err := h.look(row, observe.CTL, "id")
+	_, err := h.look(row, mq.CTL, "id")
 	switch {
 	case err != nil:
 		_, row.Detail = hostReason(err)

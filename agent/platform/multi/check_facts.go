@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // facts adds what has to be learned, and what is wanted.
@@ -20,15 +20,15 @@ func (h *hostCheck) facts() {
 	h.test("kind of log", false, plan, h.testKind)
 	h.test("directory of the extents "+h.directory, false, plan, h.testList)
 	h.test("it is proven to be that of a queue manager ("+logControl+")", false, plan, h.testControl)
-	errorLogs := observe.JoinPath(h.data, "errors")
-	h.test("error log "+errorLogs, true, plan, func(row *platform.Checked) { h.testRead(row, observe.JoinPath(errorLogs, "AMQERR01.LOG")) })
-	h.test("room in the file system of the log", true, plan, h.testAnswer(observe.Space, h.directory))
-	h.test("what units of work hold the restart point", true, plan, h.testAnswer(observe.MQSC, unitsText))
-	h.test("which queues hold the media recovery point", true, plan, h.testAnswer(observe.MQSC, queuesText))
+	errorLogs := mq.JoinPath(h.data, "errors")
+	h.test("error log "+errorLogs, true, plan, func(row *platform.Checked) { h.testRead(row, mq.JoinPath(errorLogs, "AMQERR01.LOG")) })
+	h.test("room in the file system of the log", true, plan, h.testAnswer(mq.Space, h.directory))
+	h.test("what units of work hold the restart point", true, plan, h.testAnswer(mq.MQSC, unitsText))
+	h.test("which queues hold the media recovery point", true, plan, h.testAnswer(mq.MQSC, queuesText))
 	images := []platform.Use{platform.ForImages}
-	h.test("the queues tell their depth", false, images, h.testAnswer(observe.MQSC, queuesText))
-	h.test("how long the messages of the queues may be", true, images, h.testAnswer(observe.MQSC, sizesText))
-	h.test("room in the file system of the log for images", false, images, h.testAnswer(observe.Space, h.directory))
+	h.test("the queues tell their depth", false, images, h.testAnswer(mq.MQSC, queuesText))
+	h.test("how long the messages of the queues may be", true, images, h.testAnswer(mq.MQSC, sizesText))
+	h.test("room in the file system of the log for images", false, images, h.testAnswer(mq.Space, h.directory))
 }
 
 func spaced(word string) string {
@@ -39,7 +39,7 @@ func spaced(word string) string {
 }
 
 func (h *hostCheck) testWho(row *platform.Checked) {
-	body, err := h.look(row, observe.CTL, "id")
+	body, err := h.look(row, mq.CTL, "id")
 	switch {
 	case err != nil:
 		_, row.Detail = hostReason(err)
@@ -80,10 +80,10 @@ func (h *hostCheck) failed(row *platform.Checked, err error, grant func() []stri
 }
 
 // testAnswer tests that a question is answered.
-func (h *hostCheck) testAnswer(language observe.Language, text string) func(*platform.Checked) {
+func (h *hostCheck) testAnswer(language mq.Language, text string) func(*platform.Checked) {
 	return func(row *platform.Checked) {
 		grant := h.mayAsk
-		if language != observe.MQSC {
+		if language != mq.MQSC {
 			grant = h.joinAdministrators
 		}
 		if _, err := h.look(row, language, text); err != nil {
@@ -126,7 +126,7 @@ func (h *hostCheck) testData(row *platform.Checked) {
 
 // testRead tests that a file can be read.
 func (h *hostCheck) testRead(row *platform.Checked, path string) {
-	if _, err := h.look(row, observe.File, path); err != nil {
+	if _, err := h.look(row, mq.File, path); err != nil {
 		h.failed(row, err, h.joinAdministrators)
 		return
 	}
@@ -135,7 +135,7 @@ func (h *hostCheck) testRead(row *platform.Checked, path string) {
 
 func (h *hostCheck) testKind(row *platform.Checked) {
 	_, _ = h.readStatus(row)
-	_, _ = h.look(row, observe.File, h.qmIni())
+	_, _ = h.look(row, mq.File, h.qmIni())
 	kind, management, wrong := h.kind()
 	row.Detail = wrong
 	switch {
@@ -153,7 +153,7 @@ func (h *hostCheck) testKind(row *platform.Checked) {
 }
 
 func (h *hostCheck) testList(row *platform.Checked) {
-	_, err := h.look(row, observe.LogDir, h.directory)
+	_, err := h.look(row, mq.LogDir, h.directory)
 	switch {
 	case err != nil:
 		h.failed(row, err, h.joinAdministrators)
@@ -167,7 +167,7 @@ func (h *hostCheck) testList(row *platform.Checked) {
 // testControl looks for the log control file, beside the directory or in it
 // (reference, Multiplatforms 1.4 item 15).
 func (h *hostCheck) testControl(row *platform.Checked) {
-	_, err := h.look(row, observe.LogDir, above(h.directory))
+	_, err := h.look(row, mq.LogDir, above(h.directory))
 	switch {
 	case h.controlled:
 		row.Verdict = platform.Yes

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/shell"
 )
@@ -228,7 +228,7 @@ func TestCheckHostWithoutStatus(t *testing.T) {
 
 // Where nothing is answered nothing is known, and nothing is granted.
 func TestCheckHostSilent(t *testing.T) {
-	rows, err := platform.Check(t.Context(), Driver{}, observe.Target{Name: "QM1", Platform: observe.Multiplatforms}, says{}, platform.Needs{})
+	rows, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, says{}, platform.Needs{})
 	if err != nil || len(rows) < 20 || len(grants(rows)) > 0 {
 		t.Errorf("%v, %d rows, grants %q", err, len(rows), grants(rows))
 	}
@@ -262,7 +262,7 @@ func FuzzCheckHost(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, body string) {
-		rows, err := platform.Check(t.Context(), Driver{}, observe.Target{Name: "PAY.1", Platform: observe.Multiplatforms}, says{"": body}, platform.Needs{})
+		rows, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "PAY.1", Platform: mq.Multiplatforms}, says{"": body}, platform.Needs{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -294,11 +294,11 @@ func notYes(rows []platform.Checked) []platform.Checked {
 // says answers the queries that begin with one of its keys.
 type says map[string]string
 
-func (s says) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
+func (s says) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	for prefix, body := range s {
 		if strings.HasPrefix(q.Text, prefix) {
-			return observe.Answer{Body: []byte(body)}, nil
+			return mq.Answer{Body: []byte(body)}, nil
 		}
 	}
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/shell"
 )
@@ -126,7 +127,7 @@ func (h *hostCheck) joinAdministrators() []string { return h.join(administrators
 // join returns the command that adds the user to a group. There is none on
 // Windows or in a container, where usermod does not apply.
 func (h *hostCheck) join(group string) []string {
-	if h.containerLayout() || observe.IsWindowsPath(h.directory) {
+	if h.containerLayout() || mq.IsWindowsPath(h.directory) {
 		return nil
 	}
 	return []string{shellLine("usermod", "-aG", group, h.userWord())}
@@ -152,7 +153,7 @@ var (
 // hostReason reads why a question failed, and what the system said: the line
 // with the message that tells, else the first.
 func hostReason(err error) (reason, string) {
-	var failed *observe.Failed
+	var failed *mq.Failed
 	if !errors.As(err, &failed) {
 		switch {
 		case errors.Is(err, fs.ErrPermission):

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins"
@@ -30,28 +30,28 @@ func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugin
 	switch action.Kind {
 	case plugins.KindDelete:
 		text := shellLine("rm", "--", action.Object)
-		if observe.IsWindowsPath(action.Object) {
+		if mq.IsWindowsPath(action.Object) {
 			text = "Remove-Item -LiteralPath " + shell.PowerShellString(action.Object)
 		}
-		return []plugins.Command{{Language: observe.CTL, QueueManager: action.QueueManager, Text: text}}, nil
+		return []plugins.Command{{Language: mq.CTL, QueueManager: action.QueueManager, Text: text}}, nil
 	case plugins.KindArchive:
 		return nil, nil
 	default:
-		return nil, fmt.Errorf("%s %s: there is no statement for it on %s", action.Kind, action.Object, observe.Multiplatforms)
+		return nil, fmt.Errorf("%s %s: there is no statement for it on %s", action.Kind, action.Object, mq.Multiplatforms)
 	}
 }
 
 // checkExtentPath wants an absolute path of the segment's own file.
 func checkExtentPath(action plugins.Action) error {
-	kind, _, err := observe.ParseExtent(action.Segment.Name)
+	kind, _, err := mq.ParseExtent(action.Segment.Name)
 	full := action.Object
-	if observe.IsWindowsPath(full) { // drop the drive, or one backslash of a UNC prefix
+	if mq.IsWindowsPath(full) { // drop the drive, or one backslash of a UNC prefix
 		full = strings.ReplaceAll(strings.TrimPrefix(full[1:], ":"), `\`, "/")
 	}
 	folder, name := path.Split(full)
 	switch {
 	case err != nil:
-	case kind != observe.LogExtent:
+	case kind != mq.LogExtent:
 		err = fmt.Errorf("%s is kept by the queue manager for reuse", action.Segment.Name)
 	case name != action.Segment.Name || !path.IsAbs(full) || path.Clean(full) != full || folder == "/":
 		err = fmt.Errorf("%q is no full path of %s", action.Object, action.Segment.Name)
@@ -74,7 +74,7 @@ func shellLine(words ...string) string {
 // RestoreCommands returns no commands, because mqhk writes the file itself. It
 // fails if the extent cannot be restored from the store.
 func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plugins.Command, error) {
-	if _, _, err := observe.ParseExtent(id.Name); err != nil {
+	if _, _, err := mq.ParseExtent(id.Name); err != nil {
 		return nil, fmt.Errorf("restoring: %w", err)
 	}
 	if store.Kind == "external" {

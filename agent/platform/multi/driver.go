@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -22,7 +22,7 @@ type Driver struct{}
 func (Driver) Info() platform.Info { return platform.Info{MarksArchived: true} }
 
 // Observe reads the queue manager's status and log directory.
-func (Driver) Observe(ctx context.Context, asker observe.Asker, target observe.Target, _ platform.Retention) (platform.Snapshot, error) {
+func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
 	facts, err := multi.ReadExtents(ctx, asker, target)
 	if err != nil {
 		return platform.Snapshot{}, err
@@ -68,8 +68,8 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 }
 
 // Preflight tests the user, the queries of a plan and the file permissions.
-func (Driver) Preflight(ctx context.Context, asker observe.Asker, target observe.Target, needs platform.Needs) []platform.Checked {
-	h := &hostCheck{ctx: ctx, target: target, reader: asker, needs: needs, answers: map[observe.Question]told{}}
+func (Driver) Preflight(ctx context.Context, asker mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
+	h := &hostCheck{ctx: ctx, target: target, reader: asker, needs: needs, answers: map[mq.Question]told{}}
 	h.learn()
 	h.facts()
 	h.authorities()

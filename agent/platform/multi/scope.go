@@ -4,15 +4,16 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // CheckScope returns an error unless the command acts only on the target. MQSC
 // acts on the queue manager that receives it; a control command acts on the one
 // named by -m, or else on the machine's default queue manager.
-func (Driver) CheckScope(target observe.Target, _ string, c plugins.Command) error {
-	if c.Language != observe.CTL {
+func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
+	if c.Language != mq.CTL {
 		return nil
 	}
 	return checkControlScope(target.Name, c.Text)
@@ -21,7 +22,7 @@ func (Driver) CheckScope(target observe.Target, _ string, c plugins.Command) err
 // checkControlScope wants the queue manager named once, and in a way that every level
 // reads alike: of several -m the last counts, and -mNAME is one too.
 func checkControlScope(queueManager, text string) error {
-	words, err := observe.ControlWords(text)
+	words, err := classify.ControlWords(text)
 	if err != nil {
 		return err
 	}

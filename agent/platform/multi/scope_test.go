@@ -3,13 +3,13 @@ package multi
 import (
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // A control command names the target behind -m, once; -mNAME would count too.
 func TestScopeControl(t *testing.T) {
-	target := observe.Target{Name: "QM.1", Platform: observe.Multiplatforms}
+	target := mq.Target{Name: "QM.1", Platform: mq.Multiplatforms}
 	for text, aimed := range map[string]bool{
 		"rcdmqimg -m QM.1 -t all '*'":          true,
 		"rcdmqimg -z -l -m QM.1 -t qlocal A":   true,
@@ -22,12 +22,12 @@ func TestScopeControl(t *testing.T) {
 		"rcdmqimg -t all '*' -m":               false,
 		"rcdmqimg -m QM.1 -t all '*'; rm -r /": false,
 	} {
-		err := Driver{}.CheckScope(target, "", plugins.Command{Language: observe.CTL, QueueManager: "QM.1", Text: text})
+		err := Driver{}.CheckScope(target, "", plugins.Command{Language: mq.CTL, QueueManager: "QM.1", Text: text})
 		if (err == nil) != aimed {
 			t.Errorf("%s: %v", text, err)
 		}
 	}
-	if err := (Driver{}).CheckScope(target, "", plugins.Command{Language: observe.MQSC, QueueManager: "QM.1", Text: "ALTER QMGR DESCR('x')"}); err != nil {
+	if err := (Driver{}).CheckScope(target, "", plugins.Command{Language: mq.MQSC, QueueManager: "QM.1", Text: "ALTER QMGR DESCR('x')"}); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -42,8 +42,8 @@ var (
 
 // Preflight runs the queries of the z/OS tasks and checks the members. It cannot
 // test the authority to change anything: no query reports RACF access.
-func (Driver) Preflight(ctx context.Context, asker observe.Asker, target observe.Target, needs platform.Needs) []platform.Checked {
-	queries := &queryLog{asker: asker, cache: map[observe.Question]response{}}
+func (Driver) Preflight(ctx context.Context, asker mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
+	queries := &queryLog{asker: asker, cache: map[mq.Question]response{}}
 	var rows []platform.Checked
 	var group zos.Group
 	var wanted zos.Wanted
@@ -71,8 +71,8 @@ func (Driver) Preflight(ctx context.Context, asker observe.Asker, target observe
 }
 
 // memberRows compares the members that the group reports with the configuration.
-func memberRows(group *zos.Group, target observe.Target, needs platform.Needs) []platform.Checked {
-	questions := []string{observe.Question{Language: observe.MQSC, QueueManager: target.Name, Text: "DISPLAY GROUP"}.String()}
+func memberRows(group *zos.Group, target mq.Target, needs platform.Needs) []platform.Checked {
+	questions := []string{mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY GROUP"}.String()}
 	configured := platform.Checked{What: "every member is configured", For: needs.Filter(forAll...), Verdict: platform.Yes, Questions: questions}
 	for _, m := range group.Members {
 		if !target.Owns(m.Name) {
@@ -100,18 +100,18 @@ func memberRows(group *zos.Group, target observe.Target, needs platform.Needs) [
 
 // queryLog sends each query once and records the new ones.
 type queryLog struct {
-	asker    observe.Asker
-	cache    map[observe.Question]response
-	sent     []observe.Question
+	asker    mq.Asker
+	cache    map[mq.Question]response
+	sent     []mq.Question
 	answered bool // at least one query succeeded
 }
 
 type response struct {
-	answer observe.Answer
+	answer mq.Answer
 	err    error
 }
 
-func (l *queryLog) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (l *queryLog) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	r, ok := l.cache[q]
 	if !ok {
 		r.answer, r.err = l.asker.Ask(ctx, q)
@@ -130,7 +130,7 @@ func (l *queryLog) row(problems []finding.Finding) platform.Checked {
 		row.Questions = append(row.Questions, q.String())
 		err := l.cache[q].err
 		unanswered = unanswered || err != nil
-		rejected = rejected || errors.As(err, new(*observe.Failed))
+		rejected = rejected || errors.As(err, new(*mq.Failed))
 	}
 	switch {
 	case len(problems) > 0 && (rejected || !unanswered):

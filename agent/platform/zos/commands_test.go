@@ -4,7 +4,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -16,12 +17,12 @@ func TestDataSetStatements(t *testing.T) {
 		kind     plugins.Kind
 		name     string
 		items    []string
-		language observe.Language
+		language mq.Language
 		want     string // empty: refused
 	}{
-		"a delete":              {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, observe.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
-		"of a migrated one":     {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{plugins.ItemMigrated}, observe.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
-		"a move":                {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001", nil, observe.TSO, "HMIGRATE 'MQP.QMA1.ARC2.A0000001' WAIT"},
+		"a delete":              {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
+		"of a migrated one":     {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{plugins.ItemMigrated}, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
+		"a move":                {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001", nil, mq.TSO, "HMIGRATE 'MQP.QMA1.ARC2.A0000001' WAIT"},
 		"a generic name":        {plugins.KindDelete, "MQP.*", nil, "", ""},
 		"a move of more":        {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001' 'B", nil, "", ""},
 		"what there is none of": {plugins.KindMarkArchived, "MQP.QMA1.ARC2.A0000001", nil, "", ""},
@@ -42,11 +43,11 @@ func TestDataSetStatements(t *testing.T) {
 
 // Nothing is asked or sent in the language of such statements: the gate refuses it.
 func TestTSOIsNoLanguage(t *testing.T) {
-	if observe.TSO.Known() {
+	if mq.TSO.Known() {
 		t.Error("TSO is a language of questions")
 	}
 	for _, text := range []string{"HMIGRATE 'A.B' WAIT", "DELETE 'A.B'"} {
-		if class, _, err := observe.Classify(observe.TSO, text); err == nil {
+		if class, _, err := classify.Classify(mq.TSO, text); err == nil {
 			t.Errorf("%s is %s", text, class)
 		}
 	}

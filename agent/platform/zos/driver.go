@@ -10,8 +10,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -36,7 +36,7 @@ func (Driver) Info() platform.Info {
 }
 
 // Observe reads the archive logs of all members.
-func (Driver) Observe(ctx context.Context, asker observe.Asker, target observe.Target, task platform.Retention) (platform.Snapshot, error) {
+func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, task platform.Retention) (platform.Snapshot, error) {
 	group, err := zos.Read(ctx, asker, target, archives.Wanted|zos.FailureFacts)
 	if err != nil {
 		return platform.Snapshot{}, err
@@ -113,7 +113,7 @@ func (Driver) RestoreCommands(id recovery.SegmentID, _ connect.Store) ([]plugins
 
 // InProgress reports whether the structure of a BACKUP CFSTRUCT is being backed
 // up. It cannot tell for other commands.
-func (Driver) InProgress(ctx context.Context, asker observe.Asker, target observe.Target, c plugins.Command) (running, known bool) {
+func (Driver) InProgress(ctx context.Context, asker mq.Asker, target mq.Target, c plugins.Command) (running, known bool) {
 	command, err := mqsc.ParseCommand(c.Text)
 	if err != nil || !strings.EqualFold(command.Verb, "BACKUP") {
 		return false, false

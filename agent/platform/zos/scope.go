@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // CheckScope returns an error unless the command is MQSC that runs on the member
 // it is labelled with. CMDSCOPE forwards a command. One that writes to a member's
 // log must name that member, because a connection to the group can reach any.
-func (Driver) CheckScope(target observe.Target, _ string, c plugins.Command) error {
-	if c.Language != observe.MQSC {
+func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
+	if c.Language != mq.MQSC {
 		return fmt.Errorf("only MQSC commands can be sent to z/OS, not %s", c.Language)
 	}
 	command, err := mqsc.ParseCommand(c.Text)

@@ -4,18 +4,18 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // A BACKUP without CMDSCOPE runs on whichever member got it and floods that
 // log; CMDSCOPE names another than the plan says to people.
 func TestScopeAtAMember(t *testing.T) {
-	group := observe.Target{Name: "QSG1", Platform: observe.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
-	single := observe.Target{Name: "QM01", Platform: observe.ZOS}
+	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
+	single := mq.Target{Name: "QM01", Platform: mq.ZOS}
 	tests := []struct {
 		name   string
-		target observe.Target
+		target mq.Target
 		to     string
 		text   string
 		wrong  string
@@ -36,7 +36,7 @@ func TestScopeAtAMember(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			err := Driver{}.CheckScope(test.target, "", plugins.Command{Language: observe.MQSC, QueueManager: test.to, Text: test.text})
+			err := Driver{}.CheckScope(test.target, "", plugins.Command{Language: mq.MQSC, QueueManager: test.to, Text: test.text})
 			switch {
 			case test.wrong == "" && err != nil:
 				t.Error(err)

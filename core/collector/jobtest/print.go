@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -65,9 +65,9 @@ func (r *run) commands(s step) ([]string, int, error) {
 	code := 0
 	for _, command := range commands.records {
 		lines = append(lines, command)
-		answer, err := r.Asker.Ask(r.ctx, observe.Question{Language: observe.MQSC, QueueManager: r.Facts.Name, Text: command})
+		answer, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.MQSC, QueueManager: r.Facts.Name, Text: command})
 		switch {
-		case r.Fails[r.header] == Refused || errors.As(err, new(*observe.NotAnswered)):
+		case r.Fails[r.header] == Refused || errors.As(err, new(*mq.NotAnswered)):
 			code = 8
 			lines = append(lines, "CSQN205I   COUNT=       3, RETURN=00000020, REASON=FFFFFFFF", "CSQ9016E "+r.Facts.Members[0].Prefix+" ' DISPLAY' command request not authorized",
 				"CSQ9023E "+r.Facts.Members[0].Prefix+" CSQ9SCND ' DISPLAY' ABNORMAL COMPLETION")
@@ -93,7 +93,7 @@ func (r *run) inventory(s step) ([]string, int, error) {
 		if m.BSDS == nil || m.BSDS.DataSet != data.params["DSN"] {
 			continue
 		}
-		answer, err := r.Asker.Ask(r.ctx, observe.Question{Language: observe.Job, QueueManager: m.Name, Text: "CSQJU004"})
+		answer, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.Job, QueueManager: m.Name, Text: "CSQJU004"})
 		var lines []string
 		for line := range strings.Lines(string(answer.Body)) { // it has its control characters
 			lines = append(lines, fmt.Sprintf("%-*s", printWidth, strings.TrimSuffix(line, "\n")))
@@ -138,7 +138,7 @@ func (r *run) catalog(s step) ([]string, int, error) {
 // sets, or of the archives of the member that the header names.
 func (r *run) listed(command string) ([]string, int, error) {
 	name := strings.TrimSuffix(strings.Fields(r.header)[1], ":")
-	answer, err := r.Asker.Ask(r.ctx, observe.Question{Language: observe.IDCAMS, QueueManager: name, Text: "LISTCAT"})
+	answer, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.IDCAMS, QueueManager: name, Text: "LISTCAT"})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -29,7 +29,7 @@ type Site struct {
 	// Facts are those of its group; what its data sets hold is told by them.
 	Facts zos.Group
 	// Asker answers for the group as its transcript does.
-	Asker observe.Asker
+	Asker mq.Asker
 	// Now is the time of the clock.
 	Now time.Time
 	// Fails says which questions fail, by their headers.
@@ -162,7 +162,7 @@ func (r *run) copy(s step) ([]string, int, error) {
 	if name := from.params["DSN"]; name != "" {
 		language, rest, _ := strings.Cut(r.header, " ")
 		member, question, _ := strings.Cut(rest, ":")
-		answer, err := r.Asker.Ask(r.ctx, observe.Question{Language: observe.Language(language), QueueManager: member, Text: strings.TrimSpace(question)})
+		answer, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.Language(language), QueueManager: member, Text: strings.TrimSpace(question)})
 		var lines []string
 		for line := range strings.Lines(string(answer.Body)) {
 			lines = append(lines, fmt.Sprintf("%-*s", printWidth, strings.TrimSuffix(line, "\n")))

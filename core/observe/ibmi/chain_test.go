@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -44,8 +44,8 @@ func receiversOf(words string) []Receiver {
 			if n, _ := fmt.Sscanf(minutes, "%f-%f", &from, &to); n < 2 {
 				to = from + 1
 			}
-			r.Attach = observe.Stamp{Time: noon.Add(time.Duration(from * float64(time.Minute)))}
-			r.Detach = observe.Stamp{Time: noon.Add(time.Duration(to * float64(time.Minute)))}
+			r.Attach = mq.Stamp{Time: noon.Add(time.Duration(from * float64(time.Minute)))}
+			r.Detach = mq.Stamp{Time: noon.Add(time.Duration(to * float64(time.Minute)))}
 		} else {
 			r.State = recovery.Empty
 		}
@@ -152,7 +152,7 @@ func TestOrderChainOfAnyPermutation(t *testing.T) {
 		sorted := receiversOf(strings.Join(words, " "))
 		if back && len(words) == n { // no break, so that links alone tell
 			for i := range sorted[:n/2] {
-				sorted[i].Attach = observe.Stamp{Time: sorted[i].Attach.Add(30 * time.Minute)}
+				sorted[i].Attach = mq.Stamp{Time: sorted[i].Attach.Add(30 * time.Minute)}
 			}
 		}
 		want, wantErr := orderChain(sorted)

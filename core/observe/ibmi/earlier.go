@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -47,7 +48,7 @@ func (g *gatherer) compareWithEarlier() {
 func (g *gatherer) compareListed(kind recovery.NeedKind, last observe.Sighting, seen recovery.Position) {
 	inv := &g.facts.Inventory
 	ofStatus := func(n recovery.Need) bool {
-		return n.Kind == kind && strings.HasSuffix(n.Source, observe.OfQueueManagerStatus)
+		return n.Kind == kind && strings.HasSuffix(n.Source, mq.OfQueueManagerStatus)
 	}
 	said := slices.ContainsFunc(inv.Needs, ofStatus)
 	for i, need := range inv.Needs {

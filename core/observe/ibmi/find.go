@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -30,7 +30,7 @@ func (g *gatherer) library() (string, bool) {
 		}
 		return g.Target.Library, g.agreesWithIni(g.Target.Library)
 	}
-	if body, ok := g.Try(observe.File, mqsIni); ok {
+	if body, ok := g.Try(mq.File, mqsIni); ok {
 		library, err := iniLibrary(body, g.Target.Name)
 		if err != nil {
 			g.AddFinding(finding.LibraryUnknown, "%s: %v", mqsIni, err)
@@ -48,7 +48,7 @@ func (g *gatherer) library() (string, bool) {
 // agreesWithIni holds a configured library against mqs.ini where that can be
 // had: one of them is of another queue manager when they differ.
 func (g *gatherer) agreesWithIni(configured string) bool {
-	body, ok := g.Try(observe.File, mqsIni)
+	body, ok := g.Try(mq.File, mqsIni)
 	if !ok {
 		return true
 	}
@@ -108,10 +108,10 @@ func (g *gatherer) findJournal() bool {
 		return false
 	}
 	if missing := t.Missing("JOURNAL_NAME", "JOURNAL_LIBRARY"); len(missing) > 0 {
-		g.AddError(observe.Question{Language: observe.SQL, QueueManager: g.Target.Name, Text: question}, &observe.MissingColumnsError{Columns: missing})
+		g.AddError(mq.Question{Language: mq.SQL, QueueManager: g.Target.Name, Text: question}, &mq.MissingColumnsError{Columns: missing})
 		return false
 	}
-	var local []observe.Row
+	var local []mq.Row
 	for _, row := range t.Rows() {
 		isLocal := word(row, "JOURNAL_TYPE") == "LOCAL" || !t.Has("JOURNAL_TYPE")
 		if row.Text("JOURNAL_LIBRARY") == library && journalName.MatchString(row.Text("JOURNAL_NAME")) && isLocal {
@@ -127,7 +127,7 @@ func (g *gatherer) findJournal() bool {
 
 // word gives a special value such as *LOCAL without its asterisk, which the
 // services leave out.
-func word(row observe.Row, column string) string {
+func word(row mq.Row, column string) string {
 	return strings.TrimPrefix(strings.ToUpper(row.Text(column)), "*")
 }
 
@@ -139,15 +139,15 @@ var always = []string{
 	"NUMBER_JOURNAL_RECEIVERS", "NUMBER_REMOTE_JOURNALS",
 }
 
-func (g *gatherer) readJournalRow(row observe.Row, library string) bool {
+func (g *gatherer) readJournalRow(row mq.Row, library string) bool {
 	for _, column := range always {
 		if _, said := row.Get(column); !said && row.Has(column) {
 			g.AddFinding(finding.FactsUnreadable, "QSYS2.JOURNAL_INFO: line %d: no %s of %s/%s", row.Line, column, library, row.Text("JOURNAL_NAME"))
 			return false
 		}
 	}
-	count, err := observe.ReadNumber(row, "NUMBER_JOURNAL_RECEIVERS")
-	remotes, err2 := observe.ReadNumber(row, "NUMBER_REMOTE_JOURNALS")
+	count, err := mq.ReadNumber(row, "NUMBER_JOURNAL_RECEIVERS")
+	remotes, err2 := mq.ReadNumber(row, "NUMBER_REMOTE_JOURNALS")
 	if err = errors.Join(err, err2); err != nil || count > 1<<31 || remotes > 1<<31 {
 		g.AddFinding(finding.FactsUnreadable, "QSYS2.JOURNAL_INFO: line %d: %d receivers, %d remote journals: %v", row.Line, count, remotes, err)
 		return false

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 const journalHeader = "JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TYPE\n"
@@ -77,7 +77,7 @@ func TestFindJournal(t *testing.T) {
 // library.
 func TestUnconventionalName(t *testing.T) {
 	for _, name := range []string{"saturn.queue.manager", "qm1", "NINELONGS", "A.B", ""} {
-		facts := full().without("ini").readAs(t, observe.Target{Name: name, Platform: observe.IBMi})
+		facts := full().without("ini").readAs(t, mq.Target{Name: name, Platform: mq.IBMi})
 		if !hasCode(facts, finding.LibraryUnknown) {
 			t.Errorf("%q: %v", name, facts.Inventory.Open)
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -24,7 +24,7 @@ type inquiry struct {
 // unanswered gives the inquiries among messages to which the queue shows no
 // reply: a message of its own, which has the key of the inquiry. It includes
 // failed journal writes that were not retried: a reply list may cancel them.
-func unanswered(t *observe.Table, found []message, queue recovery.SegmentID) []inquiry {
+func unanswered(t *mq.Table, found []message, queue recovery.SegmentID) []inquiry {
 	replied := make(map[string]string)
 	for _, row := range t.Rows() {
 		key := strings.ToUpper(row.Text("ASSOCIATED_MESSAGE_KEY"))
@@ -71,7 +71,7 @@ func (g *gatherer) openStopped(waiting []inquiry) {
 
 // lastWritten gives the newest time at which the journal is known to have
 // taken entries.
-func (g *gatherer) lastWritten() observe.Stamp {
+func (g *gatherer) lastWritten() mq.Stamp {
 	newest := g.published
 	for _, m := range g.marks {
 		if m.entry.After(newest.Time) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -37,8 +38,8 @@ type Journal struct {
 // Notices are messages that matter beside the recovery points. A zero time
 // means none.
 type Notices struct {
-	Damaged    []string      // AMQ7472 since the newest recovery points, as texts
-	Clash      observe.Stamp // CPI70E3, newest
+	Damaged    []string // AMQ7472 since the newest recovery points, as texts
+	Clash      mq.Stamp // CPI70E3, newest
 	ClashText  string
 	ClashQueue string
 }
@@ -49,7 +50,7 @@ type Notices struct {
 // AMQJRNINF again: the first reading decides, the second must not be older.
 // What can't be learned becomes a critical finding in Inventory.Open, which
 // keeps everything; an error is returned only when ctx ends.
-func ReadJournal(ctx context.Context, asker observe.Asker, target observe.Target) (JournalFacts, error) {
+func ReadJournal(ctx context.Context, asker mq.Asker, target mq.Target) (JournalFacts, error) {
 	g := &gatherer{Gathering: observe.NewGathering(ctx, asker, target)}
 	g.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true}
 	g.Inventory = &g.facts.Inventory
@@ -82,8 +83,8 @@ type gatherer struct {
 	clock     wallClock
 	facts     JournalFacts
 	marks     []mark
-	first     mark          // AMQJRNINF before the listing
-	published observe.Stamp // when the newest of AMQ7460 and AMQ7462 was sent; zero: not known
+	first     mark     // AMQJRNINF before the listing
+	published mq.Stamp // when the newest of AMQ7460 and AMQ7462 was sent; zero: not known
 	chain     chainOf
 	listed    map[recovery.SegmentID]Receiver
 	shelf     *shelf // what of the copies may stand for a receiver
@@ -93,18 +94,18 @@ type gatherer struct {
 }
 
 // table asks an SQL question and reads the answer.
-func (g *gatherer) table(text string, optional bool) (*observe.Table, bool) {
+func (g *gatherer) table(text string, optional bool) (*mq.Table, bool) {
 	ask := g.Require
 	if optional {
 		ask = g.Try
 	}
-	body, ok := ask(observe.SQL, text)
+	body, ok := ask(mq.SQL, text)
 	if !ok {
 		return nil, false
 	}
-	t, err := observe.ReadTable(body)
+	t, err := mq.ReadTable(body)
 	if err != nil {
-		g.AddError(observe.Question{Language: observe.SQL, QueueManager: g.Target.Name, Text: text}, err)
+		g.AddError(mq.Question{Language: mq.SQL, QueueManager: g.Target.Name, Text: text}, err)
 		return nil, false
 	}
 	return t, true

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -112,9 +112,9 @@ func TestWithoutServices(t *testing.T) {
 // context is returned.
 func TestAskerErrors(t *testing.T) {
 	for want, err := range map[finding.Code]error{
-		finding.NotAnswered:     &observe.NotAnswered{},
-		finding.FactsUnreadable: &observe.TimedOut{After: time.Second},
-		finding.ServiceMissing:  &observe.Failed{Body: []byte("SQL0206")},
+		finding.NotAnswered:     &mq.NotAnswered{},
+		finding.FactsUnreadable: &mq.TimedOut{After: time.Second},
+		finding.ServiceMissing:  &mq.Failed{Body: []byte("SQL0206")},
 	} {
 		s := full()
 		s.refuse = err

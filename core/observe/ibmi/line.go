@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -21,7 +21,7 @@ func (g *gatherer) listReceivers() bool {
 	}
 	receivers, err := readReceivers(t, g.Target.Name, j.Library, j.Name)
 	if err != nil {
-		g.AddError(observe.Question{Language: observe.SQL, QueueManager: g.Target.Name, Text: question}, err)
+		g.AddError(mq.Question{Language: mq.SQL, QueueManager: g.Target.Name, Text: question}, err)
 		return false
 	}
 	g.chain, err = orderChain(receivers)
@@ -53,7 +53,7 @@ func (g *gatherer) listReceivers() bool {
 // chain (reference, IBM i, trap 32), and a list that does not say whose
 // receivers it holds may hold those of another journal. Receivers that were
 // never attached do not count.
-func (g *gatherer) checkComplete(t *observe.Table) {
+func (g *gatherer) checkComplete(t *mq.Table) {
 	j := g.facts.Journal
 	listed := len(g.chain.receivers)
 	attached := slices.ContainsFunc(g.chain.receivers, func(r Receiver) bool {
@@ -149,7 +149,7 @@ func (g *gatherer) presentPieces() []piece {
 			}
 		}
 		if r.State == recovery.Current {
-			end, turned = observe.Stamp{}, false
+			end, turned = mq.Stamp{}, false
 		}
 		line[i] = piece{life{r.Attach, end, turned}, r.segment(), true, nil}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -15,11 +15,11 @@ import (
 // by the name of a receiver, by the time of an entry, or by both.
 type mark struct {
 	kind    recovery.NeedKind
-	library string        // empty: not given
-	name    string        // of the receiver; empty: not given
-	gone    bool          // the name was all asterisks: the receiver is not on the system
-	entry   observe.Stamp // zero: not given
-	source  string        // for people: where to check it
+	library string   // empty: not given
+	name    string   // of the receiver; empty: not given
+	gone    bool     // the name was all asterisks: the receiver is not on the system
+	entry   mq.Stamp // zero: not given
+	source  string   // for people: where to check it
 }
 
 // goneName is how MQ writes the name of a receiver that has been deleted
@@ -48,7 +48,7 @@ func parseUserSpace(body []byte) (mark, error) {
 		return mark{}, fmt.Errorf("%q is no name of a library", library)
 	}
 	m.library = library
-	stamp, err := observe.ParseStamp(entry)
+	stamp, err := mq.ParseStamp(entry)
 	if err != nil || stamp.IsZero() {
 		return mark{}, fmt.Errorf("%q is no time of an entry", entry)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -94,7 +94,7 @@ func TestObjectName(t *testing.T) {
 }
 
 func TestMarkString(t *testing.T) {
-	entry, err := observe.ParseStamp("20260527140535123")
+	entry, err := mq.ParseStamp("20260527140535123")
 	if err != nil {
 		t.Fatal(err)
 	}

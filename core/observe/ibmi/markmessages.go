@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -38,16 +39,16 @@ const pairWindow = time.Minute
 // message is one row of a message queue.
 type message struct {
 	id   string // without the severity letter that text logs have from 9.1 on
-	sent observe.Stamp
-	row  observe.Row
+	sent mq.Stamp
+	row  mq.Row
 }
 
 // messages gives the rows of a message queue that carry one of the ids,
 // oldest first. A row without a valid time is an error; the other rows are
 // still returned.
-func messages(t *observe.Table, library, queue string, ids ...string) ([]message, error) {
+func messages(t *mq.Table, library, queue string, ids ...string) ([]message, error) {
 	if missing := t.Missing("MESSAGE_ID", "MESSAGE_TIMESTAMP"); len(missing) > 0 {
-		return nil, &observe.MissingColumnsError{Columns: missing}
+		return nil, &mq.MissingColumnsError{Columns: missing}
 	}
 	var found []message
 	var invalid error
@@ -59,7 +60,7 @@ func messages(t *observe.Table, library, queue string, ids ...string) ([]message
 		if !slices.Contains(ids, id) || !row.Is("MESSAGE_QUEUE_LIBRARY", library) || !row.Is("MESSAGE_QUEUE_NAME", queue) {
 			continue
 		}
-		sent, err := observe.ParseStamp(row.Text("MESSAGE_TIMESTAMP"))
+		sent, err := mq.ParseStamp(row.Text("MESSAGE_TIMESTAMP"))
 		if err != nil || sent.IsZero() {
 			invalid = cmp.Or(invalid, fmt.Errorf("line %d: %s has no time: %q", row.Line, id, row.Text("MESSAGE_TIMESTAMP")))
 			continue
@@ -225,19 +226,19 @@ var (
 )
 
 // timesIn gives the different times in a text.
-func timesIn(text string) []observe.Stamp {
+func timesIn(text string) []mq.Stamp {
 	forms := writtenTime.FindAllString(text, -1)
 	for _, run := range digits.FindAllString(text, -1) {
 		if digitTime.MatchString(run) {
 			forms = append(forms, run)
 		}
 	}
-	var times []observe.Stamp
+	var times []mq.Stamp
 	for _, form := range forms {
-		if stamp, err := observe.ParseStamp(form); err == nil && !stamp.IsZero() {
+		if stamp, err := mq.ParseStamp(form); err == nil && !stamp.IsZero() {
 			times = append(times, stamp)
 		}
 	}
-	slices.SortFunc(times, func(a, b observe.Stamp) int { return cmp.Compare(a.UnixNano(), b.UnixNano()) })
-	return slices.CompactFunc(times, func(a, b observe.Stamp) bool { return a.Equal(b.Time) })
+	slices.SortFunc(times, func(a, b mq.Stamp) int { return cmp.Compare(a.UnixNano(), b.UnixNano()) })
+	return slices.CompactFunc(times, func(a, b mq.Stamp) bool { return a.Equal(b.Time) })
 }

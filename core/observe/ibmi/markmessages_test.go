@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // rowOf makes the row of a message from its texts.
-func rowOf(tokens, text, second string) observe.Row {
+func rowOf(tokens, text, second string) mq.Row {
 	quote := func(cell string) string { return `"` + strings.ReplaceAll(cell, `"`, `""`) + `"` }
-	t, err := observe.ReadTable([]byte("MESSAGE_TOKENS,MESSAGE_TEXT,MESSAGE_SECOND_LEVEL_TEXT\n" + quote(tokens) + "," + quote(text) + "," + quote(second) + "\n"))
+	t, err := mq.ReadTable([]byte("MESSAGE_TOKENS,MESSAGE_TEXT,MESSAGE_SECOND_LEVEL_TEXT\n" + quote(tokens) + "," + quote(text) + "," + quote(second) + "\n"))
 	if err != nil {
 		panic(err)
 	}
@@ -95,7 +95,7 @@ func TestMessages(t *testing.T) {
 		"QMQM,QMQMMSG,AMQ7460,2026-05-28-17.30.00.100000,the product's queue\n" +
 		"LIBA,QSYSOPR,AMQ7460,2026-05-28-17.30.00.100000,another queue\n" +
 		"LIBA,QMQMMSG,AMQ7467,2026-05-28-17.30.00.100000,another message\n"
-	table, err := observe.ReadTable([]byte(body))
+	table, err := mq.ReadTable([]byte(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func TestMessages(t *testing.T) {
 		messageHeader + "LIBA,QMQMMSG,AMQ7460,03/12/26,a\n",
 		"MESSAGE_ID\nAMQ7460\n",
 	} {
-		table, err := observe.ReadTable([]byte(wrong))
+		table, err := mq.ReadTable([]byte(wrong))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -152,7 +152,7 @@ func TestNewestPair(t *testing.T) {
 					body += "LIBA,QMQMMSG,AMQ74" + f[0] + ",2026-05-27 " + f[1] + ":00," + tokens + "\n"
 				}
 			}
-			table, err := observe.ReadTable([]byte(body))
+			table, err := mq.ReadTable([]byte(body))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -43,7 +44,7 @@ func (g *gatherer) readMarks() {
 // readSpace reads AMQJRNINF. Without it nothing is deleted: a missing space
 // says that the queue manager never ran at a level that publishes.
 func (g *gatherer) readSpace() (mark, bool) {
-	body, ok := g.Require(observe.UsrSpc, g.spaceName())
+	body, ok := g.Require(mq.UsrSpc, g.spaceName())
 	if !ok {
 		return mark{}, false
 	}
@@ -111,15 +112,15 @@ func (g *gatherer) readNotices(found []message) {
 // readStatus reads RECLOG and MEDIALOG, which hold receivers on IBM i. Blank
 // or foreign values are no source.
 func (g *gatherer) readStatus() {
-	q := observe.Question{Language: observe.MQSC, QueueManager: g.Target.Name, Text: "DISPLAY QMSTATUS ALL"}
+	q := mq.Question{Language: mq.MQSC, QueueManager: g.Target.Name, Text: "DISPLAY QMSTATUS ALL"}
 	got, err := g.Asker.Ask(g.Context, q)
-	var failed *observe.Failed
+	var failed *mq.Failed
 	body := got.Body // the collector's QSH step records a failure as an ordinary response
 	if errors.As(err, &failed) {
 		body = failed.Body
 	}
-	if observe.NotAvailable.Match(body) {
-		g.AddFinding(finding.ManagerNotRunning, "DISPLAY QMSTATUS: %s", observe.UnavailableMessage(body))
+	if mq.NotAvailable.Match(body) {
+		g.AddFinding(finding.ManagerNotRunning, "DISPLAY QMSTATUS: %s", mq.UnavailableMessage(body))
 		return
 	}
 	if g.RecordUnanswered(q, err); err != nil {
@@ -151,7 +152,7 @@ func (g *gatherer) readStatus() {
 		g.statusMark(object, "MEDIALOG", recovery.Media)
 	}
 	if shown == 0 {
-		g.AddFinding(finding.FactsUnreadable, "DISPLAY QMSTATUS shows nothing of the queue manager: %s", observe.FirstLine(body))
+		g.AddFinding(finding.FactsUnreadable, "DISPLAY QMSTATUS shows nothing of the queue manager: %s", mq.FirstLine(body))
 	}
 }
 
@@ -161,7 +162,7 @@ func (g *gatherer) statusMark(object mqsc.Object, attribute string, kind recover
 	if observe.ReceiverPattern.FindString(value) != value || value == "" {
 		return
 	}
-	g.marks = append(g.marks, mark{kind: kind, name: value, source: attribute + observe.OfQueueManagerStatus})
+	g.marks = append(g.marks, mark{kind: kind, name: value, source: attribute + mq.OfQueueManagerStatus})
 }
 
 // compareSources warns when AMQJRNINF is not the older of the newest pair:
@@ -169,7 +170,7 @@ func (g *gatherer) statusMark(object mqsc.Object, attribute string, kind recover
 // than both, it may be the restart point as well as the media point, and is
 // taken for both, also by a strategy that else keeps from AMQ7460 alone.
 func (g *gatherer) compareSources() {
-	var older observe.Stamp
+	var older mq.Stamp
 	kinds := make(map[recovery.NeedKind]bool)
 	for _, m := range g.marks {
 		if strings.HasPrefix(m.source, "AMQ746") && !m.entry.IsZero() {

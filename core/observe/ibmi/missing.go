@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -16,9 +16,9 @@ import (
 // where it was. Each is one hole before everything that is known, however
 // many sources speak of it.
 type missingReceiver struct {
-	library, name string        // name empty: no source names it
-	entry, last   observe.Stamp // the oldest and the newest that sources give for it; zero: none does
-	marks         []int         // indexes of the recovery points that lie in it
+	library, name string   // name empty: no source names it
+	entry, last   mq.Stamp // the oldest and the newest that sources give for it; zero: none does
+	marks         []int    // indexes of the recovery points that lie in it
 }
 
 // missingReceivers gives the receivers in which the lost recovery points lie,
@@ -77,13 +77,13 @@ func addUnnamed(unnamed []missingReceiver, m mark, i int) []missingReceiver {
 
 // holds tells whether an entry was written in the second of one that the
 // receiver holds, or between two of them.
-func (r missingReceiver) holds(entry observe.Stamp) bool {
+func (r missingReceiver) holds(entry mq.Stamp) bool {
 	entry = entry.Second()
 	return !r.entry.IsZero() && !entry.Before(r.entry.Second().Time) && !entry.After(r.last.Second().Time)
 }
 
 // add adds recovery points of one entry, which may not be given.
-func (r *missingReceiver) add(entry observe.Stamp, marks ...int) {
+func (r *missingReceiver) add(entry mq.Stamp, marks ...int) {
 	if r.entry.IsZero() || !entry.IsZero() && entry.Before(r.entry.Time) {
 		r.entry = entry
 	}

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -92,10 +93,10 @@ func TestMissingReceiversProperty(t *testing.T) {
 				m.name = fmt.Sprintf("AMQA%06d", number)
 				m.library = rapid.SampledFrom([]string{"", "LIBA"}).Draw(t, "library")
 				if rapid.Bool().Draw(t, "timed") { // a receiver's entries are its own
-					m.entry = observe.Stamp{Time: at("05:00:00").Add(time.Duration(number)*time.Hour + time.Duration(i)*time.Minute)}
+					m.entry = mq.Stamp{Time: at("05:00:00").Add(time.Duration(number)*time.Hour + time.Duration(i)*time.Minute)}
 				}
 			} else {
-				m.gone, m.entry = true, observe.Stamp{Time: at("05:00:00").Add(time.Duration(rapid.IntRange(60, 400).Draw(t, "minute")) * time.Minute)}
+				m.gone, m.entry = true, mq.Stamp{Time: at("05:00:00").Add(time.Duration(rapid.IntRange(60, 400).Draw(t, "minute")) * time.Minute)}
 			}
 			g.marks = append(g.marks, m)
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -15,7 +15,7 @@ import (
 // for what a person has to see to: that no new receiver could be attached, that
 // journaling has stopped, that a job waits for a reply.
 func (g *gatherer) readOperator() {
-	var attached observe.Stamp
+	var attached mq.Stamp
 	for _, r := range g.chain.receivers {
 		if r.State == recovery.Current {
 			attached = r.Attach
@@ -50,7 +50,7 @@ func (g *gatherer) readOperator() {
 // noteClash notes the message that no new receiver could be attached: the
 // attached one then grows without an end (reference, IBM i 1.1). One older
 // than the attached receiver has been dealt with.
-func (g *gatherer) noteClash(found []message, attached observe.Stamp, queue recovery.SegmentID) {
+func (g *gatherer) noteClash(found []message, attached mq.Stamp, queue recovery.SegmentID) {
 	for _, m := range found {
 		if m.id == clashMessage && !attached.IsZero() && m.sent.After(attached.Time) && g.mentionsJournal(m) {
 			g.facts.Messages.Clash, g.facts.Messages.ClashText, g.facts.Messages.ClashQueue = m.sent, m.row.Text("MESSAGE_TEXT"), queue.String()

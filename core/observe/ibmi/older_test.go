@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -42,7 +43,7 @@ func TestOlderPieces(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			f := strings.Fields(test.oldest)
-			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: observe.StampOrZero(stamp(f[0])), Detach: observe.StampOrZero(stamp(f[1])), First: observe.KeyOf(recovery.Copy{From: f[2]}).First}
+			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.StampOrZero(stamp(f[0])), Detach: mq.StampOrZero(stamp(f[1])), First: observe.KeyOf(recovery.Copy{From: f[2]}).First}
 			var copies []recovery.Copy
 			for _, text := range test.copies {
 				f := strings.Fields(text)

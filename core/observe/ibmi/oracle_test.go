@@ -10,10 +10,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // world is a journal as it really is: what happened when, by a clock that
@@ -69,7 +69,7 @@ func drawWorld(t *rapid.T) world {
 		at = at.AddDate(0, 0, -int(spread(rapid.Uint64().Draw(t, "day"))%365))
 	}
 	at = at.Add(time.Duration(spread(rapid.Uint64().Draw(t, "start"))%1800) * time.Minute)
-	zoned := func(r time.Time) time.Time { return observe.LocalStamp(r.In(location)).Time }
+	zoned := func(r time.Time) time.Time { return mq.LocalStamp(r.In(location)).Time }
 	n := rapid.IntRange(1, 24).Draw(t, "receivers")
 	for range n {
 		w.attached = append(w.attached, at)
@@ -234,8 +234,8 @@ func name(i int) string { return fmt.Sprintf("AMQA%06d", (99990+i)%100000) } // 
 func stamp(t time.Time) string { return t.Format("2006-01-02-15.04.05.000000") }
 
 // Ask answers as the system would.
-func (w *world) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
-	answer := observe.Answer{At: w.at()}
+func (w *world) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	answer := mq.Answer{At: w.at()}
 	switch {
 	case strings.HasPrefix(q.Text, "QSYS2.JOURNAL_INFO"):
 		answer.Body = w.journalInfo()
@@ -243,17 +243,17 @@ func (w *world) Ask(_ context.Context, q observe.Question) (observe.Answer, erro
 		answer.Body = w.receiverInfo()
 	case strings.HasSuffix(q.Text, "MESSAGE_QUEUE_NAME='QMQMMSG'") && w.shared:
 		answer.Body = w.messages()
-	case q.Language == observe.UsrSpc:
+	case q.Language == mq.UsrSpc:
 		older := 0
 		if w.marks[1].Before(w.marks[0]) {
 			older = 1
 		}
 		answer.Body = []byte(w.tokens(older, true))
-	case q.Language == observe.Store:
+	case q.Language == mq.Store:
 		answer.Body = w.manifests()
 	case q.Language.OfHost():
 	default:
-		return answer, &observe.NotAnswered{Question: q}
+		return answer, &mq.NotAnswered{Question: q}
 	}
 	return answer, nil
 }
@@ -444,7 +444,7 @@ func TestAgainstOracle(t *testing.T) {
 			Strategy: rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
 			Unsaved:  rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 		}
-		facts, err := ibmi.ReadJournal(t.Context(), &w, observe.Target{Name: "QM1", Platform: observe.IBMi, Zone: w.zone})
+		facts, err := ibmi.ReadJournal(t.Context(), &w, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: w.zone})
 		if err != nil {
 			t.Fatal(err)
 		}

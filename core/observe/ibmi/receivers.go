@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -13,10 +13,10 @@ type Receiver struct {
 	ID             recovery.SegmentID
 	Status         string // as the system words it
 	State          recovery.State
-	Attach, Detach observe.Stamp
-	Saved          observe.Stamp // when it was saved last; zero: never, or not said
-	Doubt          string        // why its status is not believed; empty: it is
-	ASP            int           // number of the auxiliary storage pool it lies in, 1 for the system's; 0: not said
+	Attach, Detach mq.Stamp
+	Saved          mq.Stamp // when it was saved last; zero: never, or not said
+	Doubt          string   // why its status is not believed; empty: it is
+	ASP            int      // number of the auxiliary storage pool it lies in, 1 for the system's; 0: not said
 	Bytes          int64
 	First, Last    uint64 // sequence numbers; they may start again at 1 within a chain; 0: not known
 	Previous, Next recovery.SegmentID
@@ -36,9 +36,9 @@ var receiverStates = map[string]recovery.State{
 
 // readReceivers reads the receivers of one journal from an answer to
 // JOURNAL_RECEIVER_INFO, in the order of the answer.
-func readReceivers(t *observe.Table, queueManager, library, journal string) ([]Receiver, error) {
+func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiver, error) {
 	if missing := t.Missing("JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP"); len(missing) > 0 {
-		return nil, &observe.MissingColumnsError{Columns: missing}
+		return nil, &mq.MissingColumnsError{Columns: missing}
 	}
 	var receivers []Receiver
 	seen := make(map[recovery.SegmentID]int)
@@ -59,7 +59,7 @@ func readReceivers(t *observe.Table, queueManager, library, journal string) ([]R
 	return receivers, nil
 }
 
-func readReceiver(row observe.Row, queueManager string) (Receiver, error) {
+func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 	library, name := row.Text("JOURNAL_RECEIVER_LIBRARY"), row.Text("JOURNAL_RECEIVER_NAME")
 	if !objectName(library) || !objectName(name) {
 		return Receiver{}, fmt.Errorf("%q in %q is no name of a receiver", name, library)
@@ -73,23 +73,23 @@ func readReceiver(row observe.Row, queueManager string) (Receiver, error) {
 	}
 	r.State = receiverStates[strings.ToUpper(strings.TrimPrefix(r.Status, "*"))]
 	var err error
-	if r.Attach, err = observe.ParseStamp(row.Text("ATTACH_TIMESTAMP")); err != nil {
+	if r.Attach, err = mq.ParseStamp(row.Text("ATTACH_TIMESTAMP")); err != nil {
 		return r, fmt.Errorf("attach time of %s: %w", name, err)
 	}
-	if r.Detach, err = observe.ParseStamp(row.Text("DETACH_TIMESTAMP")); err != nil {
+	if r.Detach, err = mq.ParseStamp(row.Text("DETACH_TIMESTAMP")); err != nil {
 		return r, fmt.Errorf("detach time of %s: %w", name, err)
 	}
 	if r.Attach.IsZero() && r.State != recovery.Empty {
 		return r, fmt.Errorf("%s has no attach time: the list was read in the middle of a change", name)
 	}
 	r.checkSaved(row)
-	if r.First, err = observe.ReadNumber(row, "FIRST_SEQUENCE_NUMBER"); err != nil {
+	if r.First, err = mq.ReadNumber(row, "FIRST_SEQUENCE_NUMBER"); err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
-	if r.Last, err = observe.ReadNumber(row, "LAST_SEQUENCE_NUMBER"); err != nil {
+	if r.Last, err = mq.ReadNumber(row, "LAST_SEQUENCE_NUMBER"); err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
-	kilobytes, err := observe.ReadNumber(row, "SIZE")
+	kilobytes, err := mq.ReadNumber(row, "SIZE")
 	if err != nil || kilobytes > 1<<50 {
 		return r, fmt.Errorf("size of %s: %q is no number of kilobytes", name, row.Text("SIZE"))
 	}
@@ -102,8 +102,8 @@ func readReceiver(row observe.Row, queueManager string) (Receiver, error) {
 // receiver (reference, IBM i, trap 16); one in the second of the detach may have
 // begun before it, since nothing finer can be compared (case 2). What is not
 // proved so counts as never saved: plan and guard both read it here.
-func (r *Receiver) checkSaved(row observe.Row) {
-	saved, err := observe.ParseStamp(row.Text("SAVE_TIMESTAMP"))
+func (r *Receiver) checkSaved(row mq.Row) {
+	saved, err := mq.ParseStamp(row.Text("SAVE_TIMESTAMP"))
 	r.Saved = saved
 	if !row.Has("SAVE_TIMESTAMP") || r.State != recovery.Saved && r.State != recovery.Freed {
 		return
@@ -129,8 +129,8 @@ func (r *Receiver) checkSaved(row observe.Row) {
 
 // poolOf gives the number of the pool that a receiver lies in: 1 is that of
 // the system, 2 to 32 are user pools, 33 to 255 independent ones; 0: not said.
-func poolOf(row observe.Row) int {
-	number, err := observe.ReadNumber(row, "JOURNAL_RECEIVER_ASP_NUMBER")
+func poolOf(row mq.Row) int {
+	number, err := mq.ReadNumber(row, "JOURNAL_RECEIVER_ASP_NUMBER")
 	if err != nil || number > mostPools {
 		return 0
 	}
@@ -139,7 +139,7 @@ func poolOf(row observe.Row) int {
 
 // link reads the name of a neighbour. The special values with an asterisk
 // (*NONE) stand for none; a blank library is that of the receiver itself.
-func link(row observe.Row, column, queueManager, library string) recovery.SegmentID {
+func link(row mq.Row, column, queueManager, library string) recovery.SegmentID {
 	name := row.Text(column)
 	if name == "" || strings.HasPrefix(name, "*") {
 		return recovery.SegmentID{}

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
 func readAll(t *testing.T, body string) ([]Receiver, error) {
 	t.Helper()
-	table, err := observe.ReadTable([]byte(body))
+	table, err := mq.ReadTable([]byte(body))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func TestReadReceiversWrong(t *testing.T) {
 		}
 	}
 	_, err := readAll(t, "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS\n")
-	var missing *observe.MissingColumnsError
+	var missing *mq.MissingColumnsError
 	if !errors.As(err, &missing) || err.Error() != "the answer has no column ATTACH_TIMESTAMP" {
 		t.Error(err)
 	}

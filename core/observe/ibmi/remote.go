@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -58,7 +58,7 @@ func (g *gatherer) remoteBehind() string {
 // rowBehind tells whether one remote journal may lack entries. The unit of
 // the columns that tell how far it is behind does not matter here: anything
 // but zero is behind.
-func rowBehind(row observe.Row) string {
+func rowBehind(row mq.Row) string {
 	name := "remote journal on " + row.Text("REMOTE_DATABASE_NAME")
 	switch state := word(row, "REMOTE_JOURNAL_STATE"); state {
 	case "ACTIVE":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -19,7 +20,7 @@ type shelved struct {
 // edge is a receiver at whose beginning or end another one is looked for.
 type edge struct {
 	id     recovery.SegmentID
-	at     observe.Stamp      // when it was attached, or detached
+	at     mq.Stamp           // when it was attached, or detached
 	number uint64             // its first sequence number, or its last; 0: not known
 	link   recovery.SegmentID // the neighbour that it names itself; empty: it names none
 }
@@ -55,7 +56,7 @@ func newShelf(copies []recovery.Copy, may func(recovery.SegmentID) bool) *shelf 
 		}
 		k := known[key]
 		if k == nil {
-			k = &shelved{life{start: observe.StampOrZero(c.Opened), end: observe.StampOrZero(c.Closed)}, key, c, false}
+			k = &shelved{life{start: mq.StampOrZero(c.Opened), end: mq.StampOrZero(c.Closed)}, key, c, false}
 			known[key] = k
 			s.all = append(s.all, k)
 		}
@@ -163,7 +164,7 @@ func (s *shelf) after(previous edge) *shelved {
 
 // join is how a receiver lies at an edge.
 type join struct {
-	at           observe.Stamp
+	at           mq.Stamp
 	byNumber     bool
 	contradicted bool // by its number
 }

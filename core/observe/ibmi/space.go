@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -19,7 +20,7 @@ const (
 // ReadSpace asks how much room an ASP of the target's system has: by the view
 // SPACE, else by QSYS2.ASP_INFO. An error says why neither tells; the number
 // must be known (1 to 255).
-func ReadSpace(ctx context.Context, asker observe.Asker, target observe.Target, asp int) (observe.PoolSpace, error) {
+func ReadSpace(ctx context.Context, asker mq.Asker, target mq.Target, asp int) (observe.PoolSpace, error) {
 	if asp < systemPool || asp > mostPools {
 		return observe.PoolSpace{}, errors.New("the receivers' auxiliary storage pool is not known (JOURNAL_RECEIVER_ASP_NUMBER)")
 	}
@@ -27,7 +28,7 @@ func ReadSpace(ctx context.Context, asker observe.Asker, target observe.Target, 
 	if asp == systemPool {
 		name = "*SYSTEM"
 	}
-	view := observe.Question{Language: observe.Space, QueueManager: target.Name, Text: name}
+	view := mq.Question{Language: mq.Space, QueueManager: target.Name, Text: name}
 	answer, err := asker.Ask(ctx, view)
 	if err == nil {
 		space, err := observe.ParseSpace(answer.Body)
@@ -36,7 +37,7 @@ func ReadSpace(ctx context.Context, asker observe.Asker, target observe.Target, 
 		}
 		return space, nil
 	}
-	service := observe.Question{Language: observe.SQL, QueueManager: target.Name, Text: fmt.Sprintf("QSYS2.ASP_INFO ASP_NUMBER='%d'", asp)}
+	service := mq.Question{Language: mq.SQL, QueueManager: target.Name, Text: fmt.Sprintf("QSYS2.ASP_INFO ASP_NUMBER='%d'", asp)}
 	answer, serviceErr := asker.Ask(ctx, service)
 	if serviceErr != nil {
 		return observe.PoolSpace{}, fmt.Errorf("%w; %w", err, serviceErr)
@@ -55,19 +56,19 @@ const million = 1_000_000
 
 // readPool reads the row of one pool in an answer to ASP_INFO.
 func readPool(body []byte, asp int) (observe.PoolSpace, error) {
-	t, err := observe.ReadTable(body)
+	t, err := mq.ReadTable(body)
 	if err != nil {
 		return observe.PoolSpace{}, err
 	}
 	if missing := t.Missing("ASP_NUMBER", "TOTAL_CAPACITY", "TOTAL_CAPACITY_AVAILABLE"); len(missing) > 0 {
-		return observe.PoolSpace{}, &observe.MissingColumnsError{Columns: missing}
+		return observe.PoolSpace{}, &mq.MissingColumnsError{Columns: missing}
 	}
 	for _, row := range t.Rows() {
-		if number, err := observe.ReadNumber(row, "ASP_NUMBER"); err != nil || number != uint64(asp) {
+		if number, err := mq.ReadNumber(row, "ASP_NUMBER"); err != nil || number != uint64(asp) {
 			continue
 		}
-		size, errSize := observe.ReadNumber(row, "TOTAL_CAPACITY")
-		free, errFree := observe.ReadNumber(row, "TOTAL_CAPACITY_AVAILABLE")
+		size, errSize := mq.ReadNumber(row, "TOTAL_CAPACITY")
+		free, errFree := mq.ReadNumber(row, "TOTAL_CAPACITY_AVAILABLE")
 		if err := errors.Join(errSize, errFree); err != nil {
 			return observe.PoolSpace{}, fmt.Errorf("line %d: %w", row.Line, err)
 		}

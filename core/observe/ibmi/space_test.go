@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -48,7 +49,7 @@ func TestReadSpace(t *testing.T) {
 			t.Errorf("%s: %+v, %v", test.name, got, err)
 		}
 	}
-	if _, err := ReadSpace(t.Context(), &system{}, theTarget, 1); !errors.As(err, new(*observe.NotAnswered)) {
+	if _, err := ReadSpace(t.Context(), &system{}, theTarget, 1); !errors.As(err, new(*mq.NotAnswered)) {
 		t.Errorf("%v does not say that nobody answered", err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -135,7 +136,7 @@ func (g *gatherer) hole(id recovery.SegmentID, l life) piece {
 
 // joins tells whether a receiver that was attached at opened follows one that
 // was detached at closed: the system does both in one moment.
-func joins(closed, opened observe.Stamp) bool {
+func joins(closed, opened mq.Stamp) bool {
 	return opened.Second().Sub(closed.Second().Time).Abs() <= time.Second
 }
 

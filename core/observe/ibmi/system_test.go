@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -23,7 +23,7 @@ type system struct {
 }
 
 // keyOf gives a short name to a question that ReadJournal or ReadPins asks.
-func keyOf(q observe.Question) string {
+func keyOf(q mq.Question) string {
 	for _, k := range []struct{ prefix, key string }{
 		{"SQL QM1: QSYS2.JOURNAL_INFO ", "journal"},
 		{"SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO ", "receivers"},
@@ -49,12 +49,12 @@ func keyOf(q observe.Question) string {
 
 // Ask answers as a system or its host does. The second reading of AMQJRNINF
 // is "space again" where there is such an answer.
-func (s *system) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (s *system) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if err := ctx.Err(); err != nil {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
 	if s.refuse != nil {
-		return observe.Answer{}, s.refuse
+		return mq.Answer{}, s.refuse
 	}
 	key := keyOf(q)
 	if key == "space" {
@@ -65,13 +65,13 @@ func (s *system) Ask(ctx context.Context, q observe.Question) (observe.Answer, e
 		}
 	}
 	if body, failed := s.errors[key]; failed {
-		return observe.Answer{}, &observe.Failed{Question: q, Body: []byte(body)}
+		return mq.Answer{}, &mq.Failed{Question: q, Body: []byte(body)}
 	}
 	body, ok := s.answers[key]
 	if !ok && !q.Language.OfHost() {
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
-	return observe.Answer{Body: []byte(body), At: s.at}, nil
+	return mq.Answer{Body: []byte(body), At: s.at}, nil
 }
 
 // with gives a copy of the system with one answer changed.
@@ -108,11 +108,11 @@ func (s *system) edited(t *testing.T, key, old, replacement string) *system {
 	return s.with(key, strings.ReplaceAll(s.answers[key], old, replacement))
 }
 
-var theTarget = observe.Target{Name: "QM1", Platform: observe.IBMi}
+var theTarget = mq.Target{Name: "QM1", Platform: mq.IBMi}
 
 func (s *system) read(t *testing.T) JournalFacts { return s.readAs(t, theTarget) }
 
-func (s *system) readAs(t *testing.T, target observe.Target) JournalFacts {
+func (s *system) readAs(t *testing.T, target mq.Target) JournalFacts {
 	t.Helper()
 	facts, err := ReadJournal(t.Context(), s, target)
 	if err != nil {

@@ -3,7 +3,7 @@ package ibmi
 import (
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // wallClock reads local stamps of a system whose clock may have gone back:
@@ -20,15 +20,15 @@ const clockStep = 2 * time.Hour
 // repeats tells whether a stamp may have come twice because summer time ended,
 // where the zone is not known: clocks go back between 22:00 and 04:00 (from
 // 24:00 to 23:00 in Chile and Egypt, from 03:00 to 02:00 in Europe).
-func repeats(s observe.Stamp) bool { return s.Hour() < 4 || s.Hour() >= 22 }
+func repeats(s mq.Stamp) bool { return s.Hour() < 4 || s.Hour() >= 22 }
 
-// moments is [observe.Stamp.Moments] in the zone of the clock.
-func (c wallClock) moments(s observe.Stamp) (earliest, latest time.Time) { return s.Moments(c.zone) }
+// moments is [mq.Stamp.Moments] in the zone of the clock.
+func (c wallClock) moments(s mq.Stamp) (earliest, latest time.Time) { return s.Moments(c.zone) }
 
 // life is the time during which a piece of the chain was attached, by the
 // wall clock. A zero end is open: still attached.
 type life struct {
-	start, end observe.Stamp
+	start, end mq.Stamp
 	// turned: its own times show that the clock went back, though the end, which
 	// is that of a later piece, does not.
 	turned bool
@@ -42,7 +42,7 @@ func (l life) wentBack() bool {
 // mayEndAfter tells whether an entry with the stamp may have been written
 // before the life ended: then it lies in this piece or an older one. A tie
 // within the second counts as before (case 2: never the other way).
-func (c wallClock) mayEndAfter(l life, entry observe.Stamp) bool {
+func (c wallClock) mayEndAfter(l life, entry mq.Stamp) bool {
 	if l.end.IsZero() {
 		return true
 	}
@@ -67,7 +67,7 @@ func (c wallClock) unexplained(l life) bool {
 }
 
 // may tells whether an entry with the stamp may lie in this very piece.
-func (c wallClock) may(l life, entry observe.Stamp) bool {
+func (c wallClock) may(l life, entry mq.Stamp) bool {
 	earliest, _ := c.moments(l.start.Second())
 	_, latest := c.moments(entry.Second())
 	started := !earliest.After(latest) || c.unexplained(l)
@@ -81,7 +81,7 @@ func (c wallClock) may(l life, entry observe.Stamp) bool {
 // This is the rule of the published jrnmaint program (the newest receiver
 // attached strictly before the entry) wherever attach times rise, and the
 // oldest of all readings where they do not (case 3).
-func (c wallClock) lowest(lives []life, entry observe.Stamp) int {
+func (c wallClock) lowest(lives []life, entry mq.Stamp) int {
 	for i, l := range lives {
 		if !c.mayEndAfter(l, entry) {
 			continue
@@ -101,7 +101,7 @@ func (c wallClock) lowest(lives []life, entry observe.Stamp) int {
 // which summer time ends it may belong to the second pass of an hour whose
 // first pass no attach time shows. A chain that shows the step itself needs no
 // such guess.
-func (c wallClock) doubtful(lives []life, entry observe.Stamp) (observe.Stamp, bool) {
+func (c wallClock) doubtful(lives []life, entry mq.Stamp) (mq.Stamp, bool) {
 	if c.zone != nil || !repeats(entry) {
 		return entry, false
 	}
@@ -110,13 +110,13 @@ func (c wallClock) doubtful(lives []life, entry observe.Stamp) (observe.Stamp, b
 			return entry, false
 		}
 	}
-	return observe.Stamp{Time: entry.Add(-clockStep)}, true
+	return mq.Stamp{Time: entry.Add(-clockStep)}, true
 }
 
 // mayFollow tells whether what was stamped second may have happened at or
 // after what was stamped first, read in every way the clock allows. Without a
 // zone the hours in which summer time ends are read as if they came twice.
-func (c wallClock) mayFollow(second, first observe.Stamp) bool {
+func (c wallClock) mayFollow(second, first mq.Stamp) bool {
 	earliest, _ := c.moments(first)
 	_, latest := c.moments(second)
 	if c.zone == nil && repeats(first) {

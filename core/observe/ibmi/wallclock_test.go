@@ -4,12 +4,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-func at(text string) observe.Stamp {
-	s, err := observe.ParseStamp("2026-10-25 " + text)
+func at(text string) mq.Stamp {
+	s, err := mq.ParseStamp("2026-10-25 " + text)
 	if err != nil {
 		panic(err)
 	}
@@ -146,7 +146,7 @@ func TestClockWentBackBeforeABreak(t *testing.T) {
 		return Receiver{ID: recovery.SegmentID{Library: "QMQM1", Name: name}, State: recovery.Saved, Attach: at(attach), Detach: at(detach)}
 	}
 	last := receiver("AMQA099995", "19:45:42", "20:00:00")
-	last.State, last.Detach = recovery.Current, observe.Stamp{}
+	last.State, last.Detach = recovery.Current, mq.Stamp{}
 	for _, test := range []struct {
 		name, detach, entry string
 		want                int
@@ -194,7 +194,7 @@ func TestDoubtful(t *testing.T) {
 		got, doubtful := test.clock.doubtful(test.lives, at(test.entry))
 		want := at(test.entry)
 		if test.want {
-			want = observe.Stamp{Time: want.Add(-2 * time.Hour)}
+			want = mq.Stamp{Time: want.Add(-2 * time.Hour)}
 		}
 		if doubtful != test.want || !got.Equal(want.Time) {
 			t.Errorf("%s: %s, %t", test.name, got, doubtful)
@@ -202,9 +202,9 @@ func TestDoubtful(t *testing.T) {
 	}
 	later := shown
 	for i := range later {
-		later[i].start = observe.Stamp{Time: later[i].start.AddDate(0, 0, -2)}
+		later[i].start = mq.Stamp{Time: later[i].start.AddDate(0, 0, -2)}
 		if !later[i].end.IsZero() {
-			later[i].end = observe.Stamp{Time: later[i].end.AddDate(0, 0, -2)}
+			later[i].end = mq.Stamp{Time: later[i].end.AddDate(0, 0, -2)}
 		}
 	}
 	if _, doubtful := (wallClock{}).doubtful(later, at("02:30:00")); !doubtful {
@@ -241,7 +241,7 @@ func TestMayFollow(t *testing.T) {
 			t.Errorf("%s after %s (zone known: %t): %t", test.second, test.first, test.zoned, got)
 		}
 	}
-	if !(wallClock{}).mayFollow(at("00:00:00"), observe.Stamp{}) {
+	if !(wallClock{}).mayFollow(at("00:00:00"), mq.Stamp{}) {
 		t.Error("anything follows what never was")
 	}
 }

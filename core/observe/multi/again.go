@@ -1,9 +1,9 @@
 package multi
 
 import (
-	"github.com/mqhk/mqhk/core/errlog"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/errlog"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // readLoggedAgain reads after the listing what stood for DISPLAY QMSTATUS before
@@ -35,11 +35,11 @@ func (g *extentGatherer) readLoggedAgain() {
 
 // compareLogged holds one point of the second reading against the first.
 func (g *extentGatherer) compareLogged(kind string, before, after *errlog.Mark) {
-	_, from, errFrom := observe.ParseExtent(before.Extent)
-	_, to, errTo := observe.ParseExtent(after.Extent)
+	_, from, errFrom := mq.ParseExtent(before.Extent)
+	_, to, errTo := mq.ParseExtent(after.Extent)
 	switch {
 	case errFrom != nil || errTo != nil: // errlog has found names of extents
-	case observe.ExtentDistance(from, to) < 0:
+	case mq.ExtentDistance(from, to) < 0:
 		g.AddFinding(finding.MarkWentBack, "the %s point of the error log went from %s (%s) back to %s (%s) while the extents were listed", kind, before.Extent, before.Seen, after.Extent, after.Seen)
 	case from != to:
 		g.AddFinding(finding.MarkMoved, "the %s point of the error log moved from %s to %s while the extents were listed", kind, before.Extent, after.Extent)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -13,19 +13,19 @@ import (
 // answers gives the same answers however often it is asked.
 type answers map[string][]byte
 
-func (a answers) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
+func (a answers) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	body, ok := a[q.String()]
 	if !ok && !q.Language.OfHost() {
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
-	return observe.Answer{Body: body, At: worldNow}, nil
+	return mq.Answer{Body: body, At: worldNow}, nil
 }
 
 // BenchmarkExtents reads and decides over a log of many extents, half of which
 // are in a store, and of which an earlier run saw all.
 func BenchmarkExtents(b *testing.B) {
 	const n = 100_000
-	s := linear(files(0, n), observe.ExtentName(n), observe.ExtentName(n-5), observe.ExtentName(n-10))
+	s := linear(files(0, n), mq.ExtentName(n), mq.ExtentName(n-5), mq.ExtentName(n-10))
 	asker := answers{}
 	for _, block := range s.blocks {
 		asker[block[0]] = []byte(block[1])
@@ -37,11 +37,11 @@ func BenchmarkExtents(b *testing.B) {
 	asker[manifests] = rows
 	history := []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n")
 	for i := range n {
-		history = fmt.Appendf(history, "2026-05-27T02:00:00Z,unneeded,,%s,\n", observe.ExtentName(i))
+		history = fmt.Appendf(history, "2026-05-27T02:00:00Z,unneeded,,%s,\n", mq.ExtentName(i))
 	}
 	asker[seen] = history
 	for b.Loop() {
-		facts, err := multi.ReadExtents(b.Context(), asker, observe.Target{Name: "QM1", Platform: observe.Multiplatforms})
+		facts, err := multi.ReadExtents(b.Context(), asker, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 		if err != nil {
 			b.Fatal(err)
 		}

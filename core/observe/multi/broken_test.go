@@ -11,10 +11,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // told are the answers of one host; a question asked again gets the next one, the
@@ -24,14 +24,14 @@ type told struct {
 	asked  map[string]int
 }
 
-func (a told) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
+func (a told) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	bodies, ok := a.bodies[q.String()]
-	answer := observe.Answer{At: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	answer := mq.Answer{At: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 	switch {
 	case !ok && q.Language.OfHost():
 		return answer, nil
 	case !ok:
-		return answer, &observe.NotAnswered{Question: q}
+		return answer, &mq.NotAnswered{Question: q}
 	}
 	answer.Body = []byte(bodies[min(a.asked[q.String()], len(bodies)-1)])
 	a.asked[q.String()]++
@@ -73,7 +73,7 @@ func (b breakable) goes(t interface{ Fatal(...any) }, blocks [][2]string) map[st
 	for _, block := range blocks {
 		a.bodies[block[0]] = append(a.bodies[block[0]], block[1])
 	}
-	facts, err := multi.ReadExtents(context.Background(), a, observe.Target{Name: "QM1", Platform: observe.Multiplatforms})
+	facts, err := multi.ReadExtents(context.Background(), a, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -34,11 +34,11 @@ func (g *extentGatherer) statesOf(places []placedExtent) extentStates {
 	if name == "" || !g.certain {
 		return s
 	}
-	_, number, _ := observe.ParseExtent(name) // it was read before
+	_, number, _ := mq.ParseExtent(name) // it was read before
 	s.waiting = g.distance(number)
 	switch {
 	case s.waiting > 0:
-		g.AddFinding(finding.FactsUnreadable, "ARCHLOG(%s) lies ahead of %s, which is being written", name, observe.ExtentName(g.zero))
+		g.AddFinding(finding.FactsUnreadable, "ARCHLOG(%s) lies ahead of %s, which is being written", name, mq.ExtentName(g.zero))
 	case !g.isListed(number):
 		g.AddFinding(finding.ExtentGap, "the queue manager waits for word that %s is archived (ARCHLOG), and it is not there", name)
 	}
@@ -96,7 +96,7 @@ func (g *extentGatherer) checkOwners(s extentStates, places []placedExtent) {
 	if len(foreign) > 0 {
 		g.AddFinding(finding.ForeignFiles, "extents belong to another user than %s does (%s), and are never touched: %s", s.current.Name, s.current.Owner, namesOf(foreign))
 	}
-	if s.current != nil && s.current.Owner == "" && !observe.IsWindowsPath(g.facts.Log.Directory) {
+	if s.current != nil && s.current.Owner == "" && !mq.IsWindowsPath(g.facts.Log.Directory) {
 		g.doubt("whether the extents belong to the queue manager's user (LOGDIR without owners)")
 	}
 }
@@ -139,7 +139,7 @@ func (g *extentGatherer) checkPlaces(places []placedExtent, ahead int) {
 		}
 	}
 	if len(astray) > 0 {
-		g.AddFinding(finding.ChainOrderUnknown, "by their numbers these are neither surely older than %s nor formatted ahead of it: %s", observe.ExtentName(g.zero), namesOf(astray))
+		g.AddFinding(finding.ChainOrderUnknown, "by their numbers these are neither surely older than %s nor formatted ahead of it: %s", mq.ExtentName(g.zero), namesOf(astray))
 	}
 }
 
@@ -148,7 +148,7 @@ func (g *extentGatherer) checkPlaces(places []placedExtent, ahead int) {
 func (g *extentGatherer) checkForeignNeeded(low, top int) {
 	for _, f := range g.facts.Foreign {
 		kind, number, named := g.facts.Log.named(f.Name)
-		if at := g.distance(number); named && kind == observe.LogExtent && at >= low && at <= top {
+		if at := g.distance(number); named && kind == mq.LogExtent && at >= low && at <= top {
 			g.AddFinding(finding.DirectoryNotProven, "%s, which a recovery reads, is no file (%s)", f.Name, f.Mode)
 		}
 	}
@@ -164,11 +164,11 @@ func (g *extentGatherer) noteGaps() {
 		count += gap.to - gap.from + 1
 	}
 	first, last := g.gaps[0].from, g.gaps[len(g.gaps)-1].to
-	where := observe.ExtentName(g.zero + first)
+	where := mq.ExtentName(g.zero + first)
 	if last > first {
-		where = fmt.Sprintf("from %s to %s", where, observe.ExtentName(g.zero+last))
+		where = fmt.Sprintf("from %s to %s", where, mq.ExtentName(g.zero+last))
 	}
-	g.AddFinding(finding.ExtentGap, "missing, and no recovery needs them: %s in %s, %s", observe.Count(count, "extent"), observe.Count(len(g.gaps), "place"), where)
+	g.AddFinding(finding.ExtentGap, "missing, and no recovery needs them: %s in %s, %s", mq.Count(count, "extent"), mq.Count(len(g.gaps), "place"), where)
 }
 
 // addUnneeded notes since when each extent has been known to be unneeded. What
@@ -186,7 +186,7 @@ func (g *extentGatherer) addUnneeded() {
 	segments := g.Inventory.Segments
 	for i := range segments {
 		at, ok := since[segments[i].ID.Name]
-		_, number, err := observe.ParseExtent(segments[i].ID.Name)
+		_, number, err := mq.ParseExtent(segments[i].ID.Name)
 		index, listed := g.numbered[number]
 		if ok && err == nil && listed && !at.Before(g.listed[index].Modified) {
 			segments[i].Unneeded = at

@@ -4,7 +4,8 @@ import (
 	"strconv"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -26,7 +27,7 @@ const maxLogFiles = 511
 
 func (g *extentGatherer) checkPrimaryFiles() {
 	log := g.facts.Log
-	body, ok := g.Try(observe.LogDir, log.Directory)
+	body, ok := g.Try(mq.LogDir, log.Directory)
 	files, err := observe.ParseListing(body)
 	if !ok || err != nil || log.Primary == 0 {
 		g.doubt("whether all primary log files exist (LOGDIR %s, LOGPRIM or LogPrimaryFiles)", log.Directory)
@@ -34,7 +35,7 @@ func (g *extentGatherer) checkPrimaryFiles() {
 	}
 	present, highest := make(map[int]bool), 1 // a log has at least two primary files
 	for _, f := range files {
-		if kind, number, named := log.named(f.Name); named && kind == observe.LogExtent {
+		if kind, number, named := log.named(f.Name); named && kind == mq.LogExtent {
 			present[number], highest = f.Bytes > 0, max(highest, number)
 		}
 	}
@@ -46,12 +47,12 @@ func (g *extentGatherer) checkPrimaryFiles() {
 	var missing []Extent
 	for number := range expected {
 		if !present[number] {
-			missing = append(missing, Extent{Name: observe.ExtentName(number)})
+			missing = append(missing, Extent{Name: mq.ExtentName(number)})
 		}
 	}
 	if len(missing) == expected && len(present) >= expected {
 		// Numbering from 0 is unconfirmed for a log that migmqlog made circular.
-		g.doubt("whether all primary log files exist: their numbers do not start at %s", observe.ExtentName(0))
+		g.doubt("whether all primary log files exist: their numbers do not start at %s", mq.ExtentName(0))
 	} else if len(missing) > 0 {
 		g.AddFinding(finding.LogFileMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, namesOf(missing))
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -14,8 +15,8 @@ import (
 // extentCopies are the copies of extents: they have no library, and R extents
 // are never archived (case 13).
 var extentCopies = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool {
-	kind, _, err := observe.ParseExtent(id.Name)
-	return id.Library == "" && err == nil && kind == observe.LogExtent && id.Name == strings.ToUpper(id.Name)
+	kind, _, err := mq.ParseExtent(id.Name)
+	return id.Library == "" && err == nil && kind == mq.LogExtent && id.Name == strings.ToUpper(id.Name)
 }, Noun: "a log extent"}
 
 // keptExtent is a verified copy of an extent of this log.
@@ -42,7 +43,7 @@ func (g *extentGatherer) keepCopies() {
 			}
 			continue
 		}
-		_, number, _ := observe.ParseExtent(c.Segment.Name) // extentCopies has read it
+		_, number, _ := mq.ParseExtent(c.Segment.Name) // extentCopies has read it
 		at := g.distance(number)
 		if c.From != "" && c.From != strconv.Itoa(number) {
 			g.AddFinding(finding.FactsUnreadable, "the manifest of %s in store %s is of the extent with number %s", c.Segment, c.Store, c.From)
@@ -66,7 +67,7 @@ func (g *extentGatherer) keepCopies() {
 	}
 	slices.SortStableFunc(g.kept, func(a, b keptExtent) int { return cmp.Compare(a.at, b.at) })
 	if doubtful > 0 {
-		g.doubt("whether %s in the stores %s of this log (INCARNATION)", observe.Count(doubtful, "copy"), map[bool]string{true: "is", false: "are"}[doubtful == 1])
+		g.doubt("whether %s in the stores %s of this log (INCARNATION)", mq.Count(doubtful, "copy"), map[bool]string{true: "is", false: "are"}[doubtful == 1])
 	}
 }
 
@@ -76,7 +77,7 @@ func (g *extentGatherer) keepCopies() {
 func (g *extentGatherer) noteOthers(low, top int) {
 	useful := func(all []int) (count int) {
 		for _, at := range all {
-			number := observe.ExtentNumber(g.zero + at)
+			number := mq.ExtentNumber(g.zero + at)
 			if at >= low && at <= top && !g.isListed(number) && !g.isKept(at) {
 				count++
 			}
@@ -85,11 +86,11 @@ func (g *extentGatherer) noteOthers(low, top int) {
 	}
 	if count := useful(g.former); count > 0 {
 		g.AddFinding(finding.CopiesOfAnother, "of extents that a recovery reads and that are not on the system the stores have %s from before the log was put back to an older state, which are of no use here (this one: %s)",
-			observe.Count(count, "copy"), g.identity)
+			mq.Count(count, "copy"), g.identity)
 	}
 	if count := useful(g.others); count > 0 {
 		g.AddFinding(finding.CopiesOfAnother, "of extents that a recovery reads and that are not on the system the stores have %s of another log of this name, which are of no use here: the queue manager was made anew, or begins another log (this one: %s)",
-			observe.Count(count, "copy"), g.identity)
+			mq.Count(count, "copy"), g.identity)
 	}
 }
 
@@ -108,7 +109,7 @@ func (g *extentGatherer) copiesOfLine(low int) []recovery.Copy {
 		size = g.listed[at].Bytes
 	}
 	for _, k := range g.kept {
-		at, listed := g.numbered[observe.ExtentNumber(g.zero+k.at)]
+		at, listed := g.numbered[mq.ExtentNumber(g.zero+k.at)]
 		switch {
 		case !listed && k.at < low:
 		case listed && g.listed[at].Bytes == size && !g.listed[at].copiedBy(k.Copy):
@@ -123,7 +124,7 @@ func (g *extentGatherer) copiesOfLine(low int) []recovery.Copy {
 // its time of change where the manifest has it, by UTC, to the second. Numbers
 // come again when a queue manager is put back to an older state.
 func (e Extent) copiedBy(c recovery.Copy) bool {
-	closed := observe.StampOrZero(c.Closed)
-	sameTime := closed.IsZero() || e.Modified.IsZero() || closed.Second().Equal(observe.LocalStamp(e.Modified.UTC()).Second().Time)
+	closed := mq.StampOrZero(c.Closed)
+	sameTime := closed.IsZero() || e.Modified.IsZero() || closed.Second().Equal(mq.LocalStamp(e.Modified.UTC()).Second().Time)
 	return sameTime && (c.Bytes == 0 || c.Bytes == e.Bytes)
 }

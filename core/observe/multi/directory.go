@@ -6,7 +6,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -36,10 +37,10 @@ func (g *extentGatherer) readDirectory() {
 	if !ok {
 		return
 	}
-	if _, name := observe.SplitPath(path); name != "active" && !slices.ContainsFunc(files, isExtent) {
+	if _, name := mq.SplitPath(path); name != "active" && !slices.ContainsFunc(files, isExtent) {
 		// LOGPATH of some levels may be written without active.
-		if inner, answered := g.list(observe.JoinPath(path, "active")); answered {
-			path, files = observe.JoinPath(path, "active"), inner
+		if inner, answered := g.list(mq.JoinPath(path, "active")); answered {
+			path, files = mq.JoinPath(path, "active"), inner
 		}
 	}
 	g.facts.Log.Directory = path
@@ -49,9 +50,9 @@ func (g *extentGatherer) readDirectory() {
 
 // logDirectory gives the directory of the extents, and whether anybody told it.
 func (g *extentGatherer) logDirectory() (path string, told bool) {
-	own, ini := observe.CleanPath(g.status.logPath()), observe.CleanPath(g.settings.Path.Value)
+	own, ini := mq.CleanPath(g.status.logPath()), mq.CleanPath(g.settings.Path.Value)
 	switch {
-	case own != "" && ini != "" && !observe.SameLogPath(own, ini):
+	case own != "" && ini != "" && !mq.SameLogPath(own, ini):
 		g.AddFinding(finding.DirectoryNotProven, "DISPLAY QMSTATUS says LOGPATH(%s), and qm.ini LogPath=%s", own, ini)
 		return own, true
 	case own != "":
@@ -63,7 +64,7 @@ func (g *extentGatherer) logDirectory() (path string, told bool) {
 }
 
 func (g *extentGatherer) list(path string) ([]observe.ListedFile, bool) {
-	body, ok := g.Require(observe.LogDir, path)
+	body, ok := g.Require(mq.LogDir, path)
 	if !ok {
 		return nil, false
 	}
@@ -77,16 +78,16 @@ func (g *extentGatherer) list(path string) ([]observe.ListedFile, bool) {
 
 // isExtent tells whether a file has the name and the form of an extent.
 func isExtent(f observe.ListedFile) bool {
-	_, _, err := observe.ParseExtent(f.Name)
+	_, _, err := mq.ParseExtent(f.Name)
 	return err == nil && f.Regular()
 }
 
 // named reads the name of an extent as the system of the directory tells names
 // apart: on Windows case does not matter, elsewhere s0000001.log is another file
 // than the extent.
-func (l Log) named(name string) (observe.ExtentKind, int, bool) {
-	kind, number, err := observe.ParseExtent(name)
-	exact := name == strings.ToUpper(name) || observe.IsWindowsPath(l.Directory)
+func (l Log) named(name string) (mq.ExtentKind, int, bool) {
+	kind, number, err := mq.ParseExtent(name)
+	exact := name == strings.ToUpper(name) || mq.IsWindowsPath(l.Directory)
 	return kind, number, err == nil && exact
 }
 
@@ -94,7 +95,7 @@ func (l Log) named(name string) (observe.ExtentKind, int, bool) {
 // listed, but on Windows, where case does not matter. A link or a directory with
 // the name of an extent is none: what it leads to belongs to somebody else.
 func (g *extentGatherer) sortFiles(files []observe.ListedFile) {
-	windows := observe.IsWindowsPath(g.facts.Log.Directory)
+	windows := mq.IsWindowsPath(g.facts.Log.Directory)
 	g.numbered, g.listed = make(map[int]int, len(files)), make([]Extent, 0, len(files))
 	for _, f := range files {
 		e := Extent{f.Name, 0, f.Bytes, f.Modified, f.Owner, f.Mode}
@@ -105,10 +106,10 @@ func (g *extentGatherer) sortFiles(files []observe.ListedFile) {
 		case !exact || !f.Regular():
 			e.Number = 0
 			g.facts.Foreign = append(g.facts.Foreign, e)
-		case kind == observe.ReuseExtent:
+		case kind == mq.ReuseExtent:
 			g.facts.Reuse = append(g.facts.Reuse, e)
 		default:
-			e.Name = observe.ExtentName(number)
+			e.Name = mq.ExtentName(number)
 			if _, twice := g.numbered[number]; twice {
 				g.AddFinding(finding.FactsUnreadable, "LOGDIR %s lists %s twice", g.facts.Log.Directory, e.Name)
 				continue
@@ -144,18 +145,18 @@ func (g *extentGatherer) proveDirectory(files []observe.ListedFile, told bool) {
 }
 
 func isLogControl(f observe.ListedFile, directory string) bool {
-	return f.Regular() && (f.Name == controlFile || observe.IsWindowsPath(directory) && strings.EqualFold(f.Name, controlFile))
+	return f.Regular() && (f.Name == controlFile || mq.IsWindowsPath(directory) && strings.EqualFold(f.Name, controlFile))
 }
 
 // proveControl finds the log control file in the directory or in the one above,
 // which tells too who owns the directory.
 func (g *extentGatherer) proveControl(here, told bool) {
-	parent, name := observe.SplitPath(g.facts.Log.Directory)
-	q := observe.Question{Language: observe.LogDir, QueueManager: g.Target.Name, Text: parent}
+	parent, name := mq.SplitPath(g.facts.Log.Directory)
+	q := mq.Question{Language: mq.LogDir, QueueManager: g.Target.Name, Text: parent}
 	answer, err := g.Asker.Ask(g.Context, q)
 	files, unread := observe.ParseListing(answer.Body)
 	switch {
-	case errors.As(err, new(*observe.NotAnswered)):
+	case errors.As(err, new(*mq.NotAnswered)):
 		if !here && told {
 			g.doubt("whether %s lies beside the extents (LOGDIR %s)", controlFile, parent)
 		} else if !here {
@@ -207,7 +208,7 @@ func namesOf(files []Extent) string {
 		names = append(names, f.Name)
 	}
 	if more := len(files) - len(names); more > 0 {
-		return strings.Join(names, ", ") + " and " + observe.Count(more, "other")
+		return strings.Join(names, ", ") + " and " + mq.Count(more, "other")
 	}
 	return strings.Join(names, ", ")
 }

@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/errlog"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/errlog"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -97,7 +98,7 @@ func (e Extent) Fingerprint() string {
 // Of a circular log there are no segments: nothing in it may go. Of a queue
 // manager that does not run here the facts are those that earlier runs saw, and
 // nothing goes either.
-func ReadExtents(ctx context.Context, asker observe.Asker, target observe.Target) (ExtentFacts, error) {
+func ReadExtents(ctx context.Context, asker mq.Asker, target mq.Target) (ExtentFacts, error) {
 	g := &extentGatherer{Gathering: observe.NewGathering(ctx, asker, target)}
 	g.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true, Weakest: recovery.FastStartup}
 	g.facts.Log.InUse, g.facts.Log.Utilised = -1, -1
@@ -142,11 +143,11 @@ type extentGatherer struct {
 	observe.Gathering
 	facts ExtentFacts
 
-	status   status        // the first reading of DISPLAY QMSTATUS
-	settings logSettings   // of qm.ini
-	runs     bool          // the queue manager plainly runs here, as far as anything tells
-	identity identity      // of the log
-	created  observe.Stamp // when the log was created; zero if unknown
+	status   status      // the first reading of DISPLAY QMSTATUS
+	settings logSettings // of qm.ini
+	runs     bool        // the queue manager plainly runs here, as far as anything tells
+	identity identity    // of the log
+	created  mq.Stamp    // when the log was created; zero if unknown
 
 	current, restart, media extentPoint // as the first reading tells them
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -145,8 +145,8 @@ func file(name string) string {
 func files(from, to int) string {
 	var b strings.Builder
 	for n := from; ; n++ {
-		b.WriteString(file(observe.ExtentName(n)))
-		if observe.ExtentName(n) == observe.ExtentName(to) {
+		b.WriteString(file(mq.ExtentName(n)))
+		if mq.ExtentName(n) == mq.ExtentName(to) {
 			return b.String()
 		}
 	}
@@ -172,7 +172,7 @@ func usual() script {
 	return linear(files(100, 132), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
 }
 
-func (s script) player(tb testing.TB) observe.Asker {
+func (s script) player(tb testing.TB) mq.Asker {
 	tb.Helper()
 	parsed, err := transcript.Parse("test.mqt", strings.NewReader(s.text()), nil)
 	if err != nil {
@@ -183,7 +183,7 @@ func (s script) player(tb testing.TB) observe.Asker {
 
 func (s script) read(tb testing.TB) multi.ExtentFacts {
 	tb.Helper()
-	facts, err := multi.ReadExtents(tb.Context(), s.player(tb), observe.Target{Name: "QM1", Platform: observe.Multiplatforms})
+	facts, err := multi.ReadExtents(tb.Context(), s.player(tb), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/mqhk/mqhk/core/errlog"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/errlog"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // logFailureCodes maps error log messages about failed logging to findings.
@@ -45,7 +45,7 @@ func (g *extentGatherer) reportLogFailures() {
 		if seen.Clock == errlog.UTC {
 			when = seen.Time.Format(rfc3339)
 		}
-		g.AddFinding(code, "%s (%s; latest %s in %s, line %d)", seen.Text, observe.Count(notice.Count, "occurrence"), when, seen.File, seen.Line)
+		g.AddFinding(code, "%s (%s; latest %s in %s, line %d)", seen.Text, mq.Count(notice.Count, "occurrence"), when, seen.File, seen.Line)
 	}
 }
 
@@ -54,8 +54,8 @@ func (g *extentGatherer) reportLogFailures() {
 func (g *extentGatherer) readTextErrorLog() {
 	var files []errlog.File
 	for _, name := range []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG"} {
-		path := observe.JoinPath(observe.JoinPath(g.settings.data, "errors"), name)
-		body, ok := g.Try(observe.File, path)
+		path := mq.JoinPath(mq.JoinPath(g.settings.data, "errors"), name)
+		body, ok := g.Try(mq.File, path)
 		if !ok {
 			break
 		}

@@ -3,7 +3,8 @@ package multi
 import (
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -114,7 +115,7 @@ func (g *extentGatherer) readIdentity() {
 	clock, _ := g.status.tells("LOGSTRTI")
 	position, _ := g.status.tells("LOGSTRL")
 	g.identity.logStart = strings.Join(strings.Fields(day+" "+clock+" "+position), " ")
-	if body, ok := g.Try(observe.MQSC, observe.QMIDQuestion); ok {
+	if body, ok := g.Try(mq.MQSC, observe.QMIDQuestion); ok {
 		g.identity.qmid = observe.ParseQMID(body, g.Target.Name)
 	}
 	if g.identity.qmid == "" {

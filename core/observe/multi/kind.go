@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -106,7 +106,7 @@ func (g *extentGatherer) checkManual() {
 	size, err := strconv.Atoi(held)
 	files := ""
 	if len(g.facts.Reuse) > 0 {
-		files = fmt.Sprintf(", %s in %s (%s)", observe.Count(len(g.facts.Reuse), "R file"), log.Directory, namesOf(g.facts.Reuse))
+		files = fmt.Sprintf(", %s in %s (%s)", mq.Count(len(g.facts.Reuse), "R file"), log.Directory, namesOf(g.facts.Reuse))
 	}
 	if held == "" || err == nil && size == 0 {
 		if files != "" {
@@ -140,12 +140,12 @@ func (g *extentGatherer) readWaiting() {
 		return
 	}
 	value, told := g.status.tells("ARCHLOG")
-	kind, _, err := observe.ParseExtent(value)
+	kind, _, err := mq.ParseExtent(value)
 	switch {
 	case !told:
 		g.AddFinding(finding.FactsUnreadable, "LogManagement=Archive, and %s does not show ARCHLOG: which extents wait to be archived is not known", g.status.text)
 	case value == "":
-	case err != nil || kind != observe.LogExtent:
+	case err != nil || kind != mq.LogExtent:
 		g.AddFinding(finding.FactsUnreadable, "ARCHLOG(%s) of DISPLAY QMSTATUS is no name of a log extent", value)
 	default:
 		g.facts.Log.Waiting = value

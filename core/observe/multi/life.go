@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -90,7 +91,7 @@ func (g *extentGatherer) lastSeen(kind recovery.NeedKind) (observe.Sighting, int
 		if s.Kind != kind || g.beforeLife(s.At) {
 			continue
 		}
-		_, number, err := observe.ParseExtent(s.Segment)
+		_, number, err := mq.ParseExtent(s.Segment)
 		return s, number, err == nil
 	}
 	return observe.Sighting{}, 0, false
@@ -100,7 +101,7 @@ func (g *extentGatherer) lastSeen(kind recovery.NeedKind) (observe.Sighting, int
 // this log, with its distance.
 func (g *extentGatherer) furthestSeen(kind recovery.NeedKind) (furthest observe.Sighting, at int, ok bool) {
 	for _, s := range g.Seen {
-		_, number, err := observe.ParseExtent(s.Segment)
+		_, number, err := mq.ParseExtent(s.Segment)
 		if s.Kind != kind || err != nil || g.beforeLife(s.At) {
 			continue
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -18,7 +18,7 @@ const farBack = 4_000_000
 // positionAt gives the position of an extent by its distance from the current
 // one. Only distances count, so that the same goes before and after the numbers
 // begin anew (case 17).
-func positionAt(at int) recovery.Position { return recovery.Position(observe.ExtentHalfWay + at + 1) }
+func positionAt(at int) recovery.Position { return recovery.Position(mq.ExtentHalfWay + at + 1) }
 
 // placedExtent is an extent on the system, at its distance.
 type placedExtent struct {
@@ -77,7 +77,7 @@ func (g *extentGatherer) findZero() {
 		}
 	case g.restart.known:
 		g.zero, g.certain = g.restart.number, true
-		for next := observe.ExtentNumber(g.zero + 1); g.isListed(next); next = observe.ExtentNumber(g.zero + 1) {
+		for next := mq.ExtentNumber(g.zero + 1); g.isListed(next); next = mq.ExtentNumber(g.zero + 1) {
 			g.zero = next
 		}
 	case len(g.listed) > 0:
@@ -105,7 +105,7 @@ func (g *extentGatherer) beforeWidestGap() int {
 	}
 	slices.Sort(numbers)
 	last := len(numbers) - 1
-	newest, widest := numbers[last], numbers[0]+observe.ExtentNumbers-numbers[last]
+	newest, widest := numbers[last], numbers[0]+mq.ExtentNumbers-numbers[last]
 	for i := range last {
 		if gap := numbers[i+1] - numbers[i]; gap > widest {
 			newest, widest = numbers[i], gap
@@ -204,7 +204,7 @@ func (g *extentGatherer) absent(from, to int) recovery.Segment {
 }
 
 func (g *extentGatherer) id(at int) recovery.SegmentID {
-	return recovery.SegmentID{QueueManager: g.Target.Name, Name: observe.ExtentName(g.zero + at)}
+	return recovery.SegmentID{QueueManager: g.Target.Name, Name: mq.ExtentName(g.zero + at)}
 }
 
 func (g *extentGatherer) segmentOf(p placedExtent, state recovery.State) recovery.Segment {

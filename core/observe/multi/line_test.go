@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -19,7 +19,7 @@ const thisLog = "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-
 func manifestOf(number int) string { return manifestWith(number, 16785408, "YES", thisLog) }
 
 func manifestWith(number, bytes int, verified, incarnation string) string {
-	return fmt.Sprintf("vault,QM1,,%s,,,%d,%d,%d,6f1e,%s,%s\n", observe.ExtentName(number), number, number, bytes, verified, incarnation)
+	return fmt.Sprintf("vault,QM1,,%s,,,%d,%d,%d,6f1e,%s,%s\n", mq.ExtentName(number), number, number, bytes, verified, incarnation)
 }
 
 // Proof that the directory is that of the queue manager, and of no other program.
@@ -245,12 +245,12 @@ func TestOperatorAndHistory(t *testing.T) {
 }
 
 func TestReadPathSpace(t *testing.T) {
-	target := observe.Target{Name: "QM1", Platform: observe.Multiplatforms}
+	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
 	space, err := multi.ReadPathSpace(t.Context(), usual().with("SPACE QM1: /log", "size 100\nfree 7\n").player(t), target, "/log")
 	if err != nil || space.Size != 100 || space.Free != 7 {
 		t.Errorf("%+v, %v", space, err)
 	}
-	if _, err := multi.ReadPathSpace(t.Context(), usual().player(t), target, "/log"); !errors.As(err, new(*observe.NotAnswered)) {
+	if _, err := multi.ReadPathSpace(t.Context(), usual().player(t), target, "/log"); !errors.As(err, new(*mq.NotAnswered)) {
 		t.Errorf("%v", err)
 	}
 	if _, err := multi.ReadPathSpace(t.Context(), usual().with("SPACE QM1: /log", "full\n").player(t), target, "/log"); err == nil {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/errlog"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/errlog"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // oldestLogged is how old a recovery point of the error log may be. A queue
@@ -56,7 +56,7 @@ func (g *extentGatherer) whyNoPoints() string {
 }
 
 func loggedPoint(m *errlog.Mark) extentPoint {
-	_, number, err := observe.ParseExtent(m.Extent)
+	_, number, err := mq.ParseExtent(m.Extent)
 	return extentPoint{known: err == nil, number: number, source: m.Seen.ID + " " + m.Seen.Time.Format(rfc3339), logged: true}
 }
 
@@ -68,7 +68,7 @@ func (g *extentGatherer) readErrorLogs() (errlog.Marks, string) {
 	if g.settings.data == "" {
 		return errlog.Marks{}, "where it is is not known"
 	}
-	files, asked, why := g.errorLogFiles(observe.JoinPath(g.settings.data, "errors"))
+	files, asked, why := g.errorLogFiles(mq.JoinPath(g.settings.data, "errors"))
 	marks, err := errlog.Watermarks(g.Target.Name, files...)
 	g.errorLog = &marks
 	switch {
@@ -98,12 +98,12 @@ func (g *extentGatherer) readErrorLogs() (errlog.Marks, string) {
 func (g *extentGatherer) errorLogFiles(folder string) (files []errlog.File, asked []string, why string) {
 	for _, ending := range []string{textEnding, jsonEnding} {
 		for n := 1; n <= 3; n++ {
-			path := observe.JoinPath(folder, fmt.Sprintf("AMQERR%02d%s", n, ending))
-			q := observe.Question{Language: observe.File, QueueManager: g.Target.Name, Text: path}
+			path := mq.JoinPath(folder, fmt.Sprintf("AMQERR%02d%s", n, ending))
+			q := mq.Question{Language: mq.File, QueueManager: g.Target.Name, Text: path}
 			asked = append(asked, path)
 			answer, err := g.Asker.Ask(g.Context, q)
 			switch {
-			case errors.As(err, new(*observe.NotAnswered)):
+			case errors.As(err, new(*mq.NotAnswered)):
 				g.RecordUnanswered(q, err)
 			case err != nil:
 				g.RecordUnanswered(q, err)
@@ -178,13 +178,13 @@ func (g *extentGatherer) distrustMark(m errlog.Marks, mark *errlog.Mark) string 
 // distrustAge holds a point against the clock and the start of the queue
 // manager. A start that the clock can't place counts for the one that says less.
 func (g *extentGatherer) distrustAge(seen errlog.Sighting) string {
-	at := observe.Stamp{Time: seen.Time}
+	at := mq.Stamp{Time: seen.Time}
 	if seen.Clock == errlog.UTC && !g.Observed.IsZero() {
 		at = g.WallTime(seen.Time)
 	}
 	day, _ := g.status.tells("STARTDA")
 	clock, _ := g.status.tells("STARTTI")
-	start, err := observe.ParseStamp(day + " " + clock)
+	start, err := mq.ParseStamp(day + " " + clock)
 	known := seen.Clock == errlog.Local || !g.Observed.IsZero()
 	switch {
 	case day != "" && (err != nil || !known || at.Before(start.Time)):

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -36,7 +37,7 @@ func (n noteRow) String() string {
 // readNotes asks what the site's own jobs did.
 func (g *extentGatherer) readNotes() {
 	observed, now := g.Observed, g.Now
-	t := g.HostTable(observe.Note, observe.NotesQuestion, "ID", "AT", "KIND", "SEGMENT")
+	t := g.HostTable(mq.Note, observe.NotesQuestion, "ID", "AT", "KIND", "SEGMENT")
 	g.Observed, g.Now = observed, now
 	for _, row := range t.Rows() {
 		n := noteRow{id: row.Text("ID"), kind: strings.ToLower(row.Text("KIND")), extent: strings.ToUpper(row.Text("SEGMENT")), text: strings.Join(strings.Fields(row.Text("TEXT")), " ")}
@@ -100,8 +101,8 @@ func (g *extentGatherer) notedSaved() map[int]time.Time {
 		return saved
 	}
 	for _, n := range g.notes {
-		kind, number, err := observe.ParseExtent(n.extent)
-		if n.kind == savedNote && err == nil && kind == observe.LogExtent && !g.beforeLife(n.at) && n.at.After(saved[number]) {
+		kind, number, err := mq.ParseExtent(n.extent)
+		if n.kind == savedNote && err == nil && kind == mq.LogExtent && !g.beforeLife(n.at) && n.at.After(saved[number]) {
 			saved[number] = n.at
 		}
 	}
@@ -115,17 +116,17 @@ func (g *extentGatherer) addNote(n noteRow, kind recovery.NeedKind, after int) {
 	if len(g.listed) == 0 && !g.certain {
 		return // nothing can go, and nothing tells where it lies
 	}
-	extent, number, err := observe.ParseExtent(n.extent)
+	extent, number, err := mq.ParseExtent(n.extent)
 	at := g.distance(number) + after
 	switch {
-	case err != nil || extent != observe.LogExtent:
+	case err != nil || extent != mq.LogExtent:
 		g.holdForNote(n, fmt.Sprintf("gives %q, which is no log extent", n.extent))
 	case g.beforeLog(n.at):
 		g.holdForNote(n, "was made before this log began")
 	case at > 0:
-		g.holdForNote(n, "needs the log from "+observe.ExtentName(number+after)+" on, which is not written yet")
+		g.holdForNote(n, "needs the log from "+mq.ExtentName(number+after)+" on, which is not written yet")
 	case at < -farBack:
-		g.holdForNote(n, "is on "+n.extent+", of which the number does not tell whether it is older than "+observe.ExtentName(g.zero))
+		g.holdForNote(n, "is on "+n.extent+", of which the number does not tell whether it is older than "+mq.ExtentName(g.zero))
 	default:
 		g.need(kind, at, n.String(), false)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -81,7 +81,7 @@ func TestNotedSaved(t *testing.T) {
 	}
 	saved := func(at string, numbers ...int) (rows []string) {
 		for _, n := range numbers {
-			rows = append(rows, fmt.Sprintf("%d,%s,saved,,%s,,", n, at, observe.ExtentName(n)))
+			rows = append(rows, fmt.Sprintf("%d,%s,saved,,%s,,", n, at, mq.ExtentName(n)))
 		}
 		return rows
 	}

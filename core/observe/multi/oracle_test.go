@@ -11,10 +11,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // extentWorld is a log as it really is. Extents are counted from the first that
@@ -106,18 +106,18 @@ func drawExtents(t *rapid.T) *extentWorld {
 	return w
 }
 
-func (w *extentWorld) name(i int) string { return observe.ExtentName(w.base + i) }
+func (w *extentWorld) name(i int) string { return mq.ExtentName(w.base + i) }
 
-func (w *extentWorld) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
-	answer := observe.Answer{At: worldNow}
+func (w *extentWorld) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	answer := mq.Answer{At: worldNow}
 	text := ""
 	switch q.String() {
 	case qmstatus:
 		if !w.runs {
-			return answer, &observe.Failed{Question: q, Body: []byte("AMQ8146E: not available\n")}
+			return answer, &mq.Failed{Question: q, Body: []byte("AMQ8146E: not available\n")}
 		}
 		if !w.told {
-			return answer, &observe.NotAnswered{Question: q}
+			return answer, &mq.NotAnswered{Question: q}
 		}
 		moved := 0
 		if w.asked++; w.asked > 1 {
@@ -160,7 +160,7 @@ func (w *extentWorld) Ask(_ context.Context, q observe.Question) (observe.Answer
 		}
 	default:
 		if !q.Language.OfHost() {
-			return answer, &observe.NotAnswered{Question: q}
+			return answer, &mq.NotAnswered{Question: q}
 		}
 	}
 	answer.Body = []byte(text)
@@ -312,18 +312,18 @@ func TestExtentsAgainstOracle(t *testing.T) {
 
 // decide gives the verdict of each extent up to the current one.
 func (w *extentWorld) decide(t *rapid.T, promise recovery.Promise) []recovery.VerdictKind {
-	facts, err := multi.ReadExtents(t.Context(), w, observe.Target{Name: "QM1", Platform: observe.Multiplatforms})
+	facts, err := multi.ReadExtents(t.Context(), w, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
 		t.Fatal(err)
 	}
 	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, promise).Managers[0]
 	kinds := make([]recovery.VerdictKind, w.current+1)
 	for i, s := range manager.Inventory.Segments {
-		_, number, err := observe.ParseExtent(s.ID.Name)
+		_, number, err := mq.ParseExtent(s.ID.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		at := observe.ExtentDistance(w.base, number)
+		at := mq.ExtentDistance(w.base, number)
 		switch kind := manager.Verdicts[i].Kind; {
 		case at >= 0 && at <= w.current:
 			kinds[at] = kind

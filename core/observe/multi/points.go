@@ -2,7 +2,7 @@ package multi
 
 import (
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -19,7 +19,7 @@ func (p extentPoint) name() string {
 	if !p.known {
 		return ""
 	}
-	return observe.ExtentName(p.number)
+	return mq.ExtentName(p.number)
 }
 
 // readPoints reads the recovery points: from DISPLAY QMSTATUS, and only where
@@ -50,12 +50,12 @@ func (g *extentGatherer) pointOf(name string) extentPoint {
 	if value == "" {
 		return extentPoint{}
 	}
-	kind, number, err := observe.ParseExtent(value)
-	if err != nil || kind != observe.LogExtent {
+	kind, number, err := mq.ParseExtent(value)
+	if err != nil || kind != mq.LogExtent {
 		g.AddFinding(finding.MarkUnreadable, "%s(%s) of DISPLAY QMSTATUS is no name of a log extent", name, value)
 		return extentPoint{}
 	}
-	return extentPoint{known: true, number: number, source: name + observe.OfQueueManagerStatus}
+	return extentPoint{known: true, number: number, source: name + mq.OfQueueManagerStatus}
 }
 
 // openMissing says that a point is not known that the queue manager should have
@@ -76,7 +76,7 @@ func (g *extentGatherer) checkAhead(name string, p *extentPoint) {
 	if !p.known || !g.current.known {
 		return
 	}
-	if at := observe.ExtentDistance(g.current.number, p.number); at > 0 || at < -farBack {
+	if at := mq.ExtentDistance(g.current.number, p.number); at > 0 || at < -farBack {
 		g.AddFinding(finding.MarkUnreadable, "the point of %s (%s) can't lie in %s while %s is being written", p.source, name, p.name(), g.current.name())
 		*p = extentPoint{}
 	}
@@ -91,7 +91,7 @@ type extentNeed struct {
 // need adds a need that begins at a distance.
 func (g *extentGatherer) need(kind recovery.NeedKind, at int, source string, logged bool) {
 	g.needs = append(g.needs, extentNeed{at, recovery.Need{
-		Kind: kind, From: positionAt(at), Name: observe.ExtentName(g.zero + at), Source: source, Logged: logged,
+		Kind: kind, From: positionAt(at), Name: mq.ExtentName(g.zero + at), Source: source, Logged: logged,
 	}})
 }
 
@@ -132,8 +132,8 @@ func (g *extentGatherer) seenAhead() bool {
 	found := false
 	for _, p := range g.points() {
 		s, number, ok := g.lastSeen(p.kind)
-		if ok && !p.known && observe.ExtentDistance(newest, number) > 0 {
-			g.AddFinding(finding.MarkWentBack, "a run saw the %s point in %s at %s, which lies ahead of every extent on the system (the newest is %s): the log was put back to an older state, and what it needs is not known", p.kind, s.Segment, s.At.Format(rfc3339), observe.ExtentName(newest))
+		if ok && !p.known && mq.ExtentDistance(newest, number) > 0 {
+			g.AddFinding(finding.MarkWentBack, "a run saw the %s point in %s at %s, which lies ahead of every extent on the system (the newest is %s): the log was put back to an older state, and what it needs is not known", p.kind, s.Segment, s.At.Format(rfc3339), mq.ExtentName(newest))
 			found = true
 		}
 	}
@@ -141,4 +141,4 @@ func (g *extentGatherer) seenAhead() bool {
 }
 
 // distance says how many extents after the current one a number lies.
-func (g *extentGatherer) distance(number int) int { return observe.ExtentDistance(g.zero, number) }
+func (g *extentGatherer) distance(number int) int { return mq.ExtentDistance(g.zero, number) }

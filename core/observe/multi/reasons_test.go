@@ -8,19 +8,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 )
 
 // refusing is an asker some of whose questions end in an error.
 type refusing struct {
-	observe.Asker
+	mq.Asker
 	errors map[string]error
 }
 
-func (r refusing) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (r refusing) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if err, ok := r.errors[q.String()]; ok {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
 	return r.Asker.Ask(ctx, q)
 }
@@ -28,20 +28,20 @@ func (r refusing) Ask(ctx context.Context, q observe.Question) (observe.Answer, 
 // A question without an answer leaves its reason in the finding that follows from
 // it: a person sees what was refused, and why.
 func TestReasonsOfWhatIsMissing(t *testing.T) {
-	ask := func(header string) observe.Question {
+	ask := func(header string) mq.Question {
 		language, rest, _ := strings.Cut(header, " ")
 		manager, text, _ := strings.Cut(rest, ": ")
-		return observe.Question{Language: observe.Language(language), QueueManager: manager, Text: text}
+		return mq.Question{Language: mq.Language(language), QueueManager: manager, Text: text}
 	}
 	const statusOfLog = "MQSC QM1: DISPLAY QMSTATUS LOG"
-	all := func(err func(observe.Question) error) map[string]error {
+	all := func(err func(mq.Question) error) map[string]error {
 		return map[string]error{qmstatus: err(ask(qmstatus)), statusOfLog: err(ask(statusOfLog))}
 	}
-	wrapped := func(why string) func(observe.Question) error {
-		return func(q observe.Question) error { return fmt.Errorf("%s: %w", q, errors.New(why)) }
+	wrapped := func(why string) func(mq.Question) error {
+		return func(q mq.Question) error { return fmt.Errorf("%s: %w", q, errors.New(why)) }
 	}
-	failed := func(body string) func(observe.Question) error {
-		return func(q observe.Question) error { return &observe.Failed{Question: q, Body: []byte(body)} }
+	failed := func(body string) func(mq.Question) error {
+		return func(q mq.Question) error { return &mq.Failed{Question: q, Body: []byte(body)} }
 	}
 	banner := "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n"
 	u := usual()
@@ -57,7 +57,7 @@ func TestReasonsOfWhatIsMissing(t *testing.T) {
 		once   string // stands once in the text
 	}{
 		{"another language", u, all(wrapped("the answer is not in English")), "facts-unreadable", []string{"DISPLAY QMSTATUS ALL: the answer is not in English"}, "not in English"},
-		{"too late", u, all(func(q observe.Question) error { return &observe.TimedOut{Question: q, After: 30 * time.Second} }), "facts-unreadable", []string{"no answer within 30s"}, "within"},
+		{"too late", u, all(func(q mq.Question) error { return &mq.TimedOut{Question: q, After: 30 * time.Second} }), "facts-unreadable", []string{"no answer within 30s"}, "within"},
 		{"half", u, all(wrapped("the answer is not whole")), "facts-unreadable", []string{"the answer is not whole"}, "whole"},
 		{"another queue manager", u, all(wrapped(`queue manager "QM2" answered, not QM1`)), "facts-unreadable", []string{`"QM2" answered`}, "QM2"},
 		{"not authorised, behind the banner", u, all(failed(banner + "AMQ8135E: Not authorized.\n")), "mark-missing", []string{"AMQ8135E: Not authorized.", "nobody answered /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"}, "AMQ8135E"},
@@ -72,7 +72,7 @@ func TestReasonsOfWhatIsMissing(t *testing.T) {
 		{"the second reading", u.with(qmstatus, u.body(t, qmstatus), banner+"AMQ8146E: IBM MQ queue manager not available.\n"), nil, "facts-unreadable", []string{"AMQ8146E: IBM MQ queue manager not available."}, "AMQ8146E"},
 		{"under Archive too", managed("Archive").without(qmstatus), nil, "mark-missing", []string{"nobody answered DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
 	} {
-		facts, err := multi.ReadExtents(t.Context(), refusing{c.log.player(t), c.errors}, observe.Target{Name: "QM1", Platform: observe.Multiplatforms})
+		facts, err := multi.ReadExtents(t.Context(), refusing{c.log.player(t), c.errors}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 		if err != nil {
 			t.Fatal(err)
 		}

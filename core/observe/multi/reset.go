@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -14,7 +15,7 @@ import (
 // logStart is the log record that LOGSTRDA, LOGSTRTI and LOGSTRL describe. Within
 // one log it moves forward at each restart. Zero fields are unknown.
 type logStart struct {
-	at  observe.Stamp
+	at  mq.Stamp
 	lsn uint64
 }
 
@@ -25,7 +26,7 @@ func parseLogStart(text string) logStart {
 	if len(words) < 2 {
 		return s
 	}
-	s.at = observe.StampOrZero(words[0] + " " + words[1])
+	s.at = mq.StampOrZero(words[0] + " " + words[1])
 	var a, b, c, d uint16
 	if _, err := fmt.Sscanf(strings.Trim(words[len(words)-1], "<>"), "%d:%d:%d:%d", &a, &b, &c, &d); err == nil {
 		s.lsn = uint64(a)<<48 | uint64(b)<<32 | uint64(c)<<16 | uint64(d)
@@ -76,7 +77,7 @@ func (g *extentGatherer) findPastReset(groups []copyGroup) {
 
 // isAhead reports whether a copy is of an extent that this log has not completed.
 func (g *extentGatherer) isAhead(c recovery.Copy) bool {
-	_, number, _ := observe.ParseExtent(c.Segment.Name) // validated by extentCopies
+	_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopies
 	at := g.distance(number)
 	return g.certain && at >= 0 && at < farAhead
 }
@@ -106,7 +107,7 @@ func (g *extentGatherer) copiesShowReset(groups []copyGroup) bool {
 // findLogCreation sets the time before which history and notes belong to an
 // earlier log. A time in the future is ignored: it would hide all history.
 func (g *extentGatherer) findLogCreation(qmid string) {
-	for _, at := range []observe.Stamp{observe.CreationTime(qmid), observe.StampOrZero(g.identity.inferredReset)} {
+	for _, at := range []mq.Stamp{observe.CreationTime(qmid), mq.StampOrZero(g.identity.inferredReset)} {
 		if at.After(g.created.Time) && !g.Observed.IsZero() && !g.WallTime(g.Observed).Before(at.Time) {
 			g.created = at
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -241,7 +242,7 @@ func TestSeenAheadOfAll(t *testing.T) {
 func TestReadPinsOfExtents(t *testing.T) {
 	s := usual().with("MQSC QM1: DISPLAY CONN(*) ALL", "CONN(A1) APPLTAG(amqsput) UOWLOG(S0000112.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(12.30.00)\nCONN(A2) UOWLOG( )\n").
 		with("MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "QUEUE(DEEP.Q) CURDEPTH(500) MEDIALOG(S0000104.LOG)\nQUEUE(Q2) CURDEPTH(0) MEDIALOG( )\nQUEUE(Q3) CURDEPTH(0) MEDIALOG(AMQA000001)\n")
-	pins := observe.ReadPins(t.Context(), s.player(t), observe.Target{Name: "QM1", Platform: observe.Multiplatforms})
+	pins := observe.ReadPins(t.Context(), s.player(t), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if len(pins) != 2 || pins[0].Segment != "S0000112.LOG" || pins[0].Kind != recovery.Restart || pins[1] != (observe.Pin{Kind: recovery.Media, Segment: "S0000104.LOG", What: "queue DEEP.Q (depth 500)", Depth: 500}) {
 		t.Errorf("%+v", pins)
 	}

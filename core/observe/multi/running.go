@@ -7,7 +7,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -111,17 +112,17 @@ func (g *extentGatherer) dspmq() string { return "dspmq -m " + g.Target.Name + p
 // all: one that failed was. The reason tells of an answer that can't be of this
 // queue manager.
 func (g *extentGatherer) processStatus() (word string, asked bool, why string) {
-	q := observe.Question{Language: observe.CTL, QueueManager: g.Target.Name, Text: g.dspmq()}
+	q := mq.Question{Language: mq.CTL, QueueManager: g.Target.Name, Text: g.dspmq()}
 	told, err := g.Asker.Ask(g.Context, q)
 	if g.RecordUnanswered(q, err); err != nil {
-		return "", !errors.As(err, new(*observe.NotAnswered)), ""
+		return "", !errors.As(err, new(*mq.NotAnswered)), ""
 	}
 	answer, err := mqsc.ParseAnswer(told.Body)
 	switch {
 	case err != nil:
 		return "", true, "dspmq: " + err.Error()
 	case len(answer.Objects) == 0:
-		return "", true, "dspmq shows no queue manager: " + observe.FirstLine(told.Body)
+		return "", true, "dspmq shows no queue manager: " + mq.FirstLine(told.Body)
 	}
 	for _, o := range answer.Objects {
 		if observe.Attribute(o, "QMNAME") == g.Target.Name {
@@ -149,7 +150,7 @@ func (g *extentGatherer) hostState(word string) HostState {
 
 // ReadHost finds out where a queue manager of Multiplatforms runs, as
 // [ReadExtents] does, and why it is not plainly here; empty: it is.
-func ReadHost(ctx context.Context, asker observe.Asker, target observe.Target) (state HostState, notHere string) {
+func ReadHost(ctx context.Context, asker mq.Asker, target mq.Target) (state HostState, notHere string) {
 	g := &extentGatherer{Gathering: observe.NewGathering(ctx, asker, target)}
 	g.Inventory = &g.facts.Inventory
 	g.SetZone()

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Where a queue manager's configuration is found: mqs.ini names the directory of
@@ -39,9 +39,9 @@ func (g *extentGatherer) readSettings() {
 		}
 		s.data, guessed = dataRoot+mqini.MangledName(g.Target.Name), true
 	}
-	path := observe.JoinPath(s.data, "qm.ini")
+	path := mq.JoinPath(s.data, "qm.ini")
 	s.path = path
-	body, ok := g.Try(observe.File, path)
+	body, ok := g.Try(mq.File, path)
 	if !ok {
 		return
 	}
@@ -70,10 +70,10 @@ func (g *extentGatherer) readSettings() {
 // does not tell.
 func (g *extentGatherer) findData() (data, why string) {
 	source := mqsIniFile
-	body, ok := g.Try(observe.File, source)
+	body, ok := g.Try(mq.File, source)
 	if !ok {
 		source = "dspmqinf " + g.Target.Name
-		if body, ok = g.Try(observe.CTL, source); !ok {
+		if body, ok = g.Try(mq.CTL, source); !ok {
 			return "", ""
 		}
 	}
@@ -97,7 +97,7 @@ func (g *extentGatherer) checkGuess(path string) {
 	switch {
 	case told == "" || own == "":
 		g.doubt("whether %s is that of this queue manager: it was looked for where it usually is (%s, LOGPATH of DISPLAY QMSTATUS)", path, mqsIniFile)
-	case !observe.SameLogPath(told, own):
+	case !mq.SameLogPath(told, own):
 		g.settings.LogSettings, g.settings.read = mqini.LogSettings{}, false
 		g.settings.refuse = path + " is of another queue manager: LogPath=" + own + ", and LOGPATH(" + told + ")"
 	}

@@ -8,7 +8,8 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -60,15 +61,15 @@ func (s status) tellsPoints() bool {
 // readStatus asks the first of the questions that is answered.
 func (g *extentGatherer) readStatus(questions ...string) status {
 	for _, text := range questions {
-		q := observe.Question{Language: observe.MQSC, QueueManager: g.Target.Name, Text: text}
+		q := mq.Question{Language: mq.MQSC, QueueManager: g.Target.Name, Text: text}
 		answer, err := g.Asker.Ask(g.Context, q)
-		var failed *observe.Failed
+		var failed *mq.Failed
 		switch {
-		case errors.As(err, &failed) && observe.NotAvailable.Match(failed.Body):
-			return status{kind: statusDown, text: text, says: observe.UnavailableMessage(failed.Body)}
+		case errors.As(err, &failed) && mq.NotAvailable.Match(failed.Body):
+			return status{kind: statusDown, text: text, says: mq.UnavailableMessage(failed.Body)}
 		case errors.As(err, &failed) && g.cantRead(failed.Body):
-			return status{kind: statusOlder, text: text, says: observe.FirstMessage(failed.Body)}
-		case errors.As(err, new(*observe.NotAnswered)), errors.As(err, &failed) && g.mayNotAsk(failed.Body):
+			return status{kind: statusOlder, text: text, says: mq.FirstMessage(failed.Body)}
+		case errors.As(err, new(*mq.NotAnswered)), errors.As(err, &failed) && g.mayNotAsk(failed.Body):
 			g.RecordUnanswered(q, err)
 			continue
 		case err != nil:
@@ -97,7 +98,7 @@ var notAuthorised = regexp.MustCompile(`^AMQ(?:8135|8134|7077)`)
 
 // mayNotAsk tells whether the first thing that is said is that one may not ask.
 func (g *extentGatherer) mayNotAsk(body []byte) bool {
-	return notAuthorised.MatchString(observe.FirstMessage(body)) && !g.ofAnother(body)
+	return notAuthorised.MatchString(mq.FirstMessage(body)) && !g.ofAnother(body)
 }
 
 // asked is the line in which runmqsc names the queue manager that it asks.
@@ -110,20 +111,20 @@ func (g *extentGatherer) ofAnother(body []byte) bool {
 }
 
 // parseStatus takes an answer that shows this queue manager, once and whole.
-func (g *extentGatherer) parseStatus(q observe.Question, body []byte) status {
+func (g *extentGatherer) parseStatus(q mq.Question, body []byte) status {
 	answer, err := mqsc.ParseAnswer(body)
 	if err != nil {
 		g.AddFinding(finding.FactsUnreadable, "%s: %v", q, err)
 		return status{kind: statusUnread, text: q.Text}
 	}
-	if observe.NotAvailable.Match(body) && len(answer.Objects) == 0 {
-		return status{kind: statusDown, text: q.Text, says: observe.UnavailableMessage(body)}
+	if mq.NotAvailable.Match(body) && len(answer.Objects) == 0 {
+		return status{kind: statusDown, text: q.Text, says: mq.UnavailableMessage(body)}
 	}
 	if g.cantRead(body) {
-		return status{kind: statusOlder, text: q.Text, says: observe.FirstMessage(body)}
+		return status{kind: statusOlder, text: q.Text, says: mq.FirstMessage(body)}
 	}
 	if len(answer.Objects) != 1 {
-		g.AddFinding(finding.FactsUnreadable, "%s shows %d queue managers: %s", q, len(answer.Objects), observe.FirstMessage(body))
+		g.AddFinding(finding.FactsUnreadable, "%s shows %d queue managers: %s", q, len(answer.Objects), mq.FirstMessage(body))
 		return status{kind: statusUnread, text: q.Text}
 	}
 	s := status{kind: statusShown, text: q.Text, object: answer.Objects[0]}
@@ -204,14 +205,14 @@ func (g *extentGatherer) comparePoint(name string, second status) {
 	if before == after {
 		return
 	}
-	_, from, errFrom := observe.ParseExtent(before)
-	_, to, errTo := observe.ParseExtent(after)
+	_, from, errFrom := mq.ParseExtent(before)
+	_, to, errTo := mq.ParseExtent(after)
 	switch {
 	case errFrom != nil:
 		// Nothing was told by the first reading, and a finding says so.
 	case errTo != nil:
 		g.AddFinding(finding.MarkWentBack, "%s went from %s to %q while the extents were listed", name, before, after)
-	case observe.ExtentDistance(from, to) < 0:
+	case mq.ExtentDistance(from, to) < 0:
 		g.AddFinding(finding.MarkWentBack, "%s went from %s back to %s while the extents were listed", name, before, after)
 	case name != "CURRLOG":
 		g.AddFinding(finding.MarkMoved, "%s moved from %s to %s while the extents were listed", name, before, after)

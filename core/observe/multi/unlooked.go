@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -56,8 +57,8 @@ func (g *extentGatherer) readFileSystem() {
 
 // ReadPathSpace asks how much room the file system has in which a directory
 // lies, by the view SPACE. An error says why that is not told.
-func ReadPathSpace(ctx context.Context, asker observe.Asker, target observe.Target, path string) (observe.PoolSpace, error) {
-	view := observe.Question{Language: observe.Space, QueueManager: target.Name, Text: path}
+func ReadPathSpace(ctx context.Context, asker mq.Asker, target mq.Target, path string) (observe.PoolSpace, error) {
+	view := mq.Question{Language: mq.Space, QueueManager: target.Name, Text: path}
 	answer, err := asker.Ask(ctx, view)
 	if err != nil {
 		return observe.PoolSpace{}, err

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/transcript"
 )
@@ -59,11 +59,11 @@ func withBackup(t *testing.T, text, backup string) (zos.Group, []string) {
 }
 
 type listening struct {
-	observe.Asker
+	mq.Asker
 	asked []string
 }
 
-func (l *listening) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (l *listening) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if strings.Contains(q.Text, "CONN") {
 		l.asked = append(l.asked, q.QueueManager+": "+q.Text)
 	}

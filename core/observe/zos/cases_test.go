@@ -6,9 +6,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -63,7 +63,7 @@ func TestSampleBackup(t *testing.T) {
 			if !ok {
 				t.Fatalf("no structure; %v", g.Open)
 			}
-			end, err := observe.ParseStamp("2005-06-01 15.56.15")
+			end, err := mq.ParseStamp("2005-06-01 15.56.15")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/csq5pqsg"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/csq5pqsg"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/transcript"
 )
@@ -27,7 +27,7 @@ func openCase(t *testing.T, file string) *transcript.Transcript {
 // utility asks for what a utility printed of a queue manager, and reads it.
 func utility[T any](t *testing.T, file, manager, name string, read func([]byte) (T, error)) T {
 	t.Helper()
-	answer, err := openCase(t, file).Player().Ask(t.Context(), observe.Question{Language: observe.Job, QueueManager: manager, Text: name})
+	answer, err := openCase(t, file).Player().Ask(t.Context(), mq.Question{Language: mq.Job, QueueManager: manager, Text: name})
 	if err != nil {
 		t.Fatal(err)
 	}

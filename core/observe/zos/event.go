@@ -4,16 +4,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Event is a message in a member's log that nobody asked for.
 type Event struct {
-	Member    string        // whose log it is; the prefix in the message counts before the log's own name
-	At        observe.Stamp // local; zero: not printed
-	ID        string        // CSQE217I
-	Structure string        // as far as the message names one
-	Owner     string        // of a shared message data set
+	Member    string   // whose log it is; the prefix in the message counts before the log's own name
+	At        mq.Stamp // local; zero: not printed
+	ID        string   // CSQE217I
+	Structure string   // as far as the message names one
+	Owner     string   // of a shared message data set
 	DataSet   string
 	Values    map[string]string // by names in capitals: RBA, SIZE, REASON, STATUS, PAGES, TOTAL, PERCENT, ...
 	Text      string            // the whole message behind its id, on one line

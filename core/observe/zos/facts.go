@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Group is what was learned of a queue-sharing group. What a fact's own type
@@ -16,8 +16,8 @@ type Group struct {
 	// Standalone marks a queue manager outside any queue-sharing group. It is the only
 	// member, under the same name, and there are no structures.
 	Standalone bool
-	Observed   time.Time     // when the group answered last, by its own clock; zero: no clock known
-	Now        observe.Stamp // the same as its wall clock shows it, to be compared with local stamps
+	Observed   time.Time // when the group answered last, by its own clock; zero: no clock known
+	Now        mq.Stamp  // the same as its wall clock shows it, to be compared with local stamps
 
 	Members    []Member    // by name
 	Admin      Structure   // CSQ_ADMIN, which can't be backed up
@@ -179,7 +179,7 @@ func statusOf(text string) Status {
 type BackupRow struct {
 	Structure, QueueManager string
 	Start, End              Position
-	At                      observe.Stamp
+	At                      mq.Stamp
 	Line                    int // in the answer, from 1
 }
 

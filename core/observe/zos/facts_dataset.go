@@ -3,7 +3,7 @@ package zos
 import (
 	"strings"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 )
 
 // DataSet is the shared message data set of one structure that one member owns.

@@ -1,9 +1,9 @@
 package zos
 
 import (
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // MemberStatus is a member's state as DISPLAY GROUP prints it.
@@ -79,7 +79,7 @@ type Log struct {
 	Offload    string // AVAILABLE, BUSY, ALLOCATING ARCHIVE, ..., as printed in capitals
 	Suspended  Flag   // SUSPEND QMGR LOG (trap 34)
 	Latest     Position
-	StartedAt  observe.Stamp // the restart
+	StartedAt  mq.Stamp // the restart
 	StartedRBA Position
 }
 
@@ -121,5 +121,5 @@ type StructureConnection struct {
 	Structure, Member string
 	Image             string // the z/OS image (SYSNAME)
 	Status            Status
-	FailedAt          observe.Stamp
+	FailedAt          mq.Stamp
 }

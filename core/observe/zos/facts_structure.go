@@ -3,7 +3,7 @@ package zos
 import (
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // The structures that every group has. The first can't be backed up; the
@@ -30,7 +30,7 @@ type Structure struct {
 	EntriesMax  Number
 	EntriesUsed Number
 	OffloadUse  string // NONE, SMDS, DB2, BOTH
-	FailedAt    observe.Stamp
+	FailedAt    mq.Stamp
 
 	Backup      Backup
 	Connections []StructureConnection
@@ -82,12 +82,12 @@ type OffloadRule struct{ Size, Threshold Number }
 type Backup struct {
 	Known        bool // it was printed
 	Status       Status
-	QueueManager string        // which took it, and whose log the positions are of
-	EndedAt      observe.Stamp // local, to the second
-	SizeMB       Number        // whole megabytes, cut off: 0 is less than one
+	QueueManager string   // which took it, and whose log the positions are of
+	EndedAt      mq.Stamp // local, to the second
+	SizeMB       Number   // whole megabytes, cut off: 0 is less than one
 	Start, End   Position
 	Logs         []string // members whose logs a recovery reads
-	FailedAt     observe.Stamp
+	FailedAt     mq.Stamp
 }
 
 // Taken tells whether there ever was one.

@@ -5,7 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
@@ -14,15 +15,15 @@ import (
 // put.
 type parrot struct {
 	body  []byte
-	asked map[observe.Question]int
+	asked map[mq.Question]int
 }
 
-func (p *parrot) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
+func (p *parrot) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	p.asked[q]++
-	return observe.Answer{Body: p.body, At: zostest.Now}, nil
+	return mq.Answer{Body: p.body, At: zostest.Now}, nil
 }
 
-var fuzzed = observe.Target{Name: "QSG1", Platform: observe.ZOS, Group: true, Members: []string{"QMA1", "QMA2", "QMBK"}}
+var fuzzed = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMA2", "QMBK"}}
 
 // Whatever a group answers is read without a panic; each question is put once;
 // every question is a display; and every data set has a structure and an owner.
@@ -38,7 +39,7 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add([]byte(syslog))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		p := &parrot{body, map[observe.Question]int{}}
+		p := &parrot{body, map[mq.Question]int{}}
 		g, err := zos.Read(t.Context(), p, fuzzed, zos.Everything)
 		if err != nil {
 			t.Fatal(err)
@@ -47,7 +48,7 @@ func FuzzRead(f *testing.F) {
 			if n > 1 {
 				t.Errorf("%s was asked %d times", q, n)
 			}
-			if class, _, err := observe.Classify(q.Language, q.Text); class != observe.Display {
+			if class, _, err := classify.Classify(q.Language, q.Text); class != classify.Display {
 				t.Errorf("%s is %s: %v", q, class, err)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
+	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
 // The kinds of notes that concern groups (mqhk note).

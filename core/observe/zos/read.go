@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Read asks for the wanted facts of a group. Commands are put to the group by
@@ -20,8 +20,8 @@ import (
 // only for what the group's answer lacks of it. A stand-alone queue manager is read as
 // a group of one. Read fails only if the target is not on z/OS or the context ends;
 // other problems are reported in Group.Open.
-func Read(ctx context.Context, asker observe.Asker, target observe.Target, wanted Wanted) (Group, error) {
-	if target.Platform != observe.ZOS {
+func Read(ctx context.Context, asker mq.Asker, target mq.Target, wanted Wanted) (Group, error) {
+	if target.Platform != mq.ZOS {
 		return Group{}, fmt.Errorf("target %s is not on z/OS", target)
 	}
 	r := newReader(ctx, asker, target)
@@ -72,8 +72,8 @@ func Read(ctx context.Context, asker observe.Asker, target observe.Target, wante
 // learned so far.
 type reader struct {
 	ctx      context.Context
-	asker    observe.Asker
-	target   observe.Target
+	asker    mq.Asker
+	target   mq.Target
 	zone     *time.Location // nil: not known
 	observed time.Time
 
@@ -84,10 +84,10 @@ type reader struct {
 	dataSets   map[owned]*DataSet
 	defined    bool // DISPLAY CFSTRUCT was answered
 
-	unheardOf map[observe.Question]error // the questions that had no answer
-	parsed    map[string]parsedAnswer    // the last MQSC answer by who gave it: it may be that to many questions
-	listed    parsedListing              // the last of LISTCAT likewise, of whomever: they are large
-	words     map[string]string          // values that were printed: most come again and again
+	unheardOf map[mq.Question]error   // the questions that had no answer
+	parsed    map[string]parsedAnswer // the last MQSC answer by who gave it: it may be that to many questions
+	listed    parsedListing           // the last of LISTCAT likewise, of whomever: they are large
+	words     map[string]string       // values that were printed: most come again and again
 }
 
 // owned is what tells shared message data sets apart (case 50).
@@ -106,11 +106,11 @@ type parsedListing struct {
 	listing *idcams.Listing
 }
 
-func newReader(ctx context.Context, asker observe.Asker, target observe.Target) *reader {
+func newReader(ctx context.Context, asker mq.Asker, target mq.Target) *reader {
 	r := &reader{
 		ctx: ctx, asker: asker, target: target, group: Group{Name: target.Name, Admin: Structure{Name: AdminStructure}},
 		members: map[string]*Member{}, prefixes: map[string]string{}, structures: map[string]*Structure{}, dataSets: map[owned]*DataSet{},
-		unheardOf: map[observe.Question]error{}, parsed: map[string]parsedAnswer{}, words: map[string]string{},
+		unheardOf: map[mq.Question]error{}, parsed: map[string]parsedAnswer{}, words: map[string]string{},
 	}
 	if target.Zone == "" {
 		return r
@@ -147,7 +147,7 @@ func (r *reader) done() Group {
 	if r.zone != nil && !r.observed.IsZero() {
 		g.Observed = r.observed.In(r.zone)
 	}
-	g.Now = observe.LocalStamp(g.Observed)
+	g.Now = mq.LocalStamp(g.Observed)
 	return g
 }
 
@@ -185,8 +185,8 @@ func (r *reader) kept(value string) string {
 
 // ask puts a question. Answers are large, and nothing keeps them: each question is
 // put by one reader, once. One that had no answer is not put again.
-func (r *reader) ask(language observe.Language, name, text string) ([]byte, error) {
-	q := observe.Question{Language: language, QueueManager: name, Text: text}
+func (r *reader) ask(language mq.Language, name, text string) ([]byte, error) {
+	q := mq.Question{Language: language, QueueManager: name, Text: text}
 	if name != r.target.Name && !language.OfHost() {
 		q.Scope = r.target.Name
 	}
@@ -204,7 +204,7 @@ func (r *reader) ask(language observe.Language, name, text string) ([]byte, erro
 }
 
 // unheard notes that questions had no answer, and what is not known for that.
-func (r *reader) unheard(code finding.Code, what string, questions []observe.Question, err error) {
+func (r *reader) unheard(code finding.Code, what string, questions []mq.Question, err error) {
 	if r.ctx.Err() != nil || len(questions) == 0 {
 		return
 	}
@@ -217,7 +217,7 @@ func (r *reader) unheard(code finding.Code, what string, questions []observe.Que
 		names = append(names, shortened(name))
 	}
 	why := "nobody answered " + list(names)
-	if !errors.As(err, new(*observe.NotAnswered)) && err != nil {
+	if !errors.As(err, new(*mq.NotAnswered)) && err != nil {
 		why = err.Error()
 		if len(names) > 1 {
 			why = list(names) + ": " + why

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
 // Application is who is connected to a member: connections that are alike count

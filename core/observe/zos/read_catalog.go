@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // batch is how many entries one LISTCAT names: its print stays one that a
@@ -53,7 +53,7 @@ func isDataSetName(name string) bool {
 // listing asks the catalog through a queue manager's or the group's system. What
 // can't be read is a finding at once.
 func (r *reader) listing(name, text string) (idcams.Listing, error) {
-	body, err := r.ask(observe.IDCAMS, name, text)
+	body, err := r.ask(mq.IDCAMS, name, text)
 	if err != nil {
 		return idcams.Listing{}, err
 	}
@@ -72,11 +72,11 @@ func (r *reader) listing(name, text string) (idcams.Listing, error) {
 
 // unlistened adds a question to those that had no answer, unless it had one that
 // can't be read.
-func unlistened(missing []observe.Question, name, text string, err error) []observe.Question {
+func unlistened(missing []mq.Question, name, text string, err error) []mq.Question {
 	if errors.As(err, new(*idcams.Error)) {
 		return missing
 	}
-	return append(missing, observe.Question{Language: observe.IDCAMS, QueueManager: name, Text: text})
+	return append(missing, mq.Question{Language: mq.IDCAMS, QueueManager: name, Text: text})
 }
 
 // readCatalog asks for the shared message data sets. DISPLAY USAGE does not show
@@ -113,7 +113,7 @@ func (d *DataSet) listed() bool { return d.Catalog != nil || d.NotCatalogued }
 
 // listDataSets asks the group or a member for data sets, and gives the questions that
 // had no answer.
-func (r *reader) listDataSets(asked string, names []string, byName map[string]*DataSet) (missing []observe.Question, why error) {
+func (r *reader) listDataSets(asked string, names []string, byName map[string]*DataSet) (missing []mq.Question, why error) {
 	for len(names) > 0 {
 		part := names[:min(batch, len(names))]
 		names = names[len(part):]
@@ -143,7 +143,7 @@ func (r *reader) listDataSets(asked string, names []string, byName map[string]*D
 // that there are under the prefixes it has now, and by name for those of its
 // BSDS that are not among them.
 func (r *reader) readArchiveCatalog() {
-	var missing []observe.Question
+	var missing []mq.Question
 	var why error
 	for _, name := range r.names() {
 		m := r.members[name]

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
 // dataSet gives the data set of a structure and an owner, which is new if nobody

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
@@ -25,14 +26,14 @@ const (
 // ReadSamples asks for parts of what earlier runs saw of a group, each time that it is
 // ranged over, and gives them in no order; a transcript gives all that it has. What goes
 // wrong is added to Open.
-func (g *Group) ReadSamples(ctx context.Context, asker observe.Asker, parts ...observe.Selection) iter.Seq[Sample] {
+func (g *Group) ReadSamples(ctx context.Context, asker mq.Asker, parts ...mq.Selection) iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
 		if len(parts) == 0 {
 			return
 		}
-		r := newReader(ctx, asker, observe.Target{Name: g.Name})
+		r := newReader(ctx, asker, mq.Target{Name: g.Name})
 		r.group.Open = g.Open
-		r.samples(observe.SamplesQuestion(parts...))(yield)
+		r.samples(mq.SamplesQuestion(parts...))(yield)
 		g.Open = r.group.Open
 	}
 }
@@ -45,7 +46,7 @@ func (r *reader) readHistory() {
 
 // samples puts a question to HISTORY and gives the rows of its answer.
 func (r *reader) samples(question string) iter.Seq[Sample] {
-	t := r.hostAnswer(observe.History, r.target.Name, question, "AT", "KIND", "SEGMENT")
+	t := r.hostAnswer(mq.History, r.target.Name, question, "AT", "KIND", "SEGMENT")
 	return func(yield func(Sample) bool) {
 		if t == nil {
 			return

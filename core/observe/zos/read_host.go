@@ -7,12 +7,13 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
 // hostTable asks the host one of its questions. No block is no rows; what can't
 // be read is a finding, and no rows.
-func (r *reader) hostTable(language observe.Language, name, question string, columns ...string) []observe.Row {
+func (r *reader) hostTable(language mq.Language, name, question string, columns ...string) []mq.Row {
 	if t := r.hostAnswer(language, name, question, columns...); t != nil {
 		return t.Rows()
 	}
@@ -20,14 +21,14 @@ func (r *reader) hostTable(language observe.Language, name, question string, col
 }
 
 // hostAnswer gives the table itself; nil: there are no rows.
-func (r *reader) hostAnswer(language observe.Language, name, question string, columns ...string) *observe.Table {
+func (r *reader) hostAnswer(language mq.Language, name, question string, columns ...string) *mq.Table {
 	body, err := r.ask(language, name, question)
 	if err == nil && len(bytes.TrimSpace(body)) == 0 {
 		return nil
 	}
-	var t *observe.Table
+	var t *mq.Table
 	if err == nil {
-		t, err = observe.ReadTable(body)
+		t, err = mq.ReadTable(body)
 	}
 	if err == nil {
 		if missing := t.Missing(columns...); len(missing) > 0 {
@@ -44,7 +45,7 @@ func (r *reader) hostAnswer(language observe.Language, name, question string, co
 // readNotes reads what the site's own jobs did, on the group and on its members.
 func (r *reader) readNotes() {
 	for _, name := range r.everyone(r.names()) {
-		for _, row := range r.hostTable(observe.Note, name, observe.NotesQuestion, "ID", "AT", "KIND") {
+		for _, row := range r.hostTable(mq.Note, name, observe.NotesQuestion, "ID", "AT", "KIND") {
 			at, err := time.Parse(time.RFC3339Nano, row.Text("AT"))
 			if err != nil {
 				r.open(finding.FactsUnreadable, "note of %s in line %d: %q is no time with an offset", name, row.Line, row.Text("AT"))
@@ -66,7 +67,7 @@ func (r *reader) readNotes() {
 // that has ended is none.
 func (r *reader) readHolds() {
 	for _, name := range r.everyone(r.names()) {
-		for _, row := range r.hostTable(observe.HoldOn, name, observe.HoldsQuestion, "ID", "UNTIL", "SEGMENT", "REASON") {
+		for _, row := range r.hostTable(mq.HoldOn, name, observe.HoldsQuestion, "ID", "UNTIL", "SEGMENT", "REASON") {
 			h := Hold{
 				On: name, ID: row.Text("ID"), Segment: strings.ToUpper(row.Text("SEGMENT")), Reason: row.Text("REASON"), Line: row.Line,
 			}

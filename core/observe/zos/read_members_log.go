@@ -3,9 +3,9 @@ package zos
 import (
 	"errors"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // printLogMap is the utility whose print is asked for.
@@ -14,13 +14,13 @@ const printLogMap = "CSQJU004"
 // readBSDS reads the print of each member's bootstrap data set. One that is torn
 // is none: half an inventory would let go what the other half needs.
 func (r *reader) readBSDS() {
-	var missing []observe.Question
+	var missing []mq.Question
 	var why error
 	for _, name := range r.names() {
-		body, err := r.ask(observe.Job, name, printLogMap)
+		body, err := r.ask(mq.Job, name, printLogMap)
 		if err != nil {
 			why = errors.Join(why, err)
-			missing = append(missing, observe.Question{Language: observe.Job, QueueManager: name, Text: printLogMap})
+			missing = append(missing, mq.Question{Language: mq.Job, QueueManager: name, Text: printLogMap})
 			continue
 		}
 		p, err := bsds.Read(body)

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 var (
@@ -50,14 +50,14 @@ type sameEvent struct {
 
 // readMessages reads the log of each member.
 func (r *reader) readMessages() {
-	var missing []observe.Question
+	var missing []mq.Question
 	var why error
 	seen := map[sameEvent]bool{}
 	for _, name := range r.names() {
-		body, err := r.ask(observe.Syslog, name, "")
+		body, err := r.ask(mq.Syslog, name, "")
 		if err != nil {
 			why = err
-			missing = append(missing, observe.Question{Language: observe.Syslog, QueueManager: name})
+			missing = append(missing, mq.Question{Language: mq.Syslog, QueueManager: name})
 			continue
 		}
 		own := map[sameEvent]bool{}
@@ -169,10 +169,10 @@ func (r *reader) explain(e *Event) {
 
 // logStamp reads the time of a line of a log: 26148 02:00:01.10, the same with a
 // year of four digits, or 2026-05-28 02:00:01. A time without a day is none.
-func logStamp(text string) observe.Stamp {
+func logStamp(text string) mq.Stamp {
 	day, clock, found := strings.Cut(strings.Replace(text, "T", " ", 1), " ")
 	if !found {
-		return observe.Stamp{}
+		return mq.Stamp{}
 	}
 	if len(day) == 5 {
 		day = "20" + day
@@ -182,16 +182,16 @@ func logStamp(text string) observe.Stamp {
 		number, _ := strconv.Atoi(day[4:])
 		date := time.Date(year, time.January, number, 0, 0, 0, 0, time.UTC)
 		if number < 1 || date.Year() != year {
-			return observe.Stamp{}
+			return mq.Stamp{}
 		}
 		day = date.Format(time.DateOnly)
 	}
 	if seconds := len("02:00:01"); len(clock) >= seconds {
 		clock = strings.ReplaceAll(clock[:seconds], ":", ".") + clock[seconds:]
 	}
-	stamp, err := observe.ParseStamp(day + " " + clock)
+	stamp, err := mq.ParseStamp(day + " " + clock)
 	if err != nil {
-		return observe.Stamp{}
+		return mq.Stamp{}
 	}
 	return stamp
 }

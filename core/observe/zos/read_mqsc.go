@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // everywhere sends a command to all members that are active.
@@ -19,7 +19,7 @@ const everywhere = " CMDSCOPE(*)"
 // questions, when a transcript has it under the command's verb and object: then
 // they are put one behind the other, and it is read once.
 func (r *reader) command(name, text string) (*mqsc.Answered, error) {
-	body, err := r.ask(observe.MQSC, name, text)
+	body, err := r.ask(mq.MQSC, name, text)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func (r *reader) command(name, text string) (*mqsc.Answered, error) {
 		r.open(finding.FactsUnreadable, "MQSC %s: %s: %s", name, text, fault)
 	}
 	if err == nil && answered.Empty() { // a step of a job that did not run leaves an empty answer
-		return nil, &observe.NotAnswered{Question: observe.Question{Language: observe.MQSC, QueueManager: name, Text: text}}
+		return nil, &mq.NotAnswered{Question: mq.Question{Language: mq.MQSC, QueueManager: name, Text: text}}
 	}
 	if err != nil {
 		r.open(finding.FactsUnreadable, "MQSC %s: %s: %v; what stands behind it is not known", name, text, err)
@@ -49,7 +49,7 @@ func (r *reader) command(name, text string) (*mqsc.Answered, error) {
 // grouped puts a command whose answer is the same on every member: to the group,
 // else to one member after the other. False when nobody answered.
 func (r *reader) grouped(what, text string, code finding.Code) (mqsc.Answer, bool) {
-	var questions []observe.Question
+	var questions []mq.Question
 	var first error
 	for _, name := range r.everyone(r.askable()) {
 		answered, err := r.command(name, text)
@@ -67,7 +67,7 @@ func (r *reader) grouped(what, text string, code finding.Code) (mqsc.Answer, boo
 		if first == nil {
 			first = err
 		}
-		questions = append(questions, observe.Question{Language: observe.MQSC, QueueManager: name, Text: text})
+		questions = append(questions, mq.Question{Language: mq.MQSC, QueueManager: name, Text: text})
 	}
 	r.unheard(code, what, questions[:1], first)
 	return mqsc.Answer{}, false
@@ -128,7 +128,7 @@ func (r *reader) each(what, text string) iter.Seq2[string, mqsc.Reply] {
 			r.serves(name, No)
 		}
 	}
-	var missing []observe.Question
+	var missing []mq.Question
 	for _, name := range r.askable() {
 		if _, ok := found[name]; ok {
 			r.serves(name, Yes)
@@ -142,7 +142,7 @@ func (r *reader) each(what, text string) iter.Seq2[string, mqsc.Reply] {
 			if err == nil {
 				err = ownErr
 			}
-			missing = append(missing, observe.Question{Language: observe.MQSC, QueueManager: name, Text: text})
+			missing = append(missing, mq.Question{Language: mq.MQSC, QueueManager: name, Text: text})
 			continue
 		}
 		r.attribute(found, own, name)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // BackupTable is the table of the shared repository in which each backup of a
@@ -27,9 +27,9 @@ var (
 
 // readRepository reads the rows of the backups.
 func (r *reader) readRepository() {
-	body, err := r.ask(observe.DB2, r.target.Name, BackupTable)
+	body, err := r.ask(mq.DB2, r.target.Name, BackupTable)
 	if err != nil {
-		r.unheard(finding.NotChecked, "rows of "+BackupTable, []observe.Question{{Language: observe.DB2, QueueManager: r.target.Name, Text: BackupTable}}, err)
+		r.unheard(finding.NotChecked, "rows of "+BackupTable, []mq.Question{{Language: mq.DB2, QueueManager: r.target.Name, Text: BackupTable}}, err)
 		return
 	}
 	rows, err := readBackupRows(body, r.target.Name)
@@ -62,7 +62,7 @@ func (r *reader) strangers(rows []BackupRow) {
 
 // readBackupRows reads the table. Rows of other groups are left out.
 func readBackupRows(body []byte, group string) ([]BackupRow, error) {
-	t, err := observe.ReadTable(body)
+	t, err := mq.ReadTable(body)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +71,7 @@ func readBackupRows(body []byte, group string) ([]BackupRow, error) {
 			return nil, fmt.Errorf("it has none of the columns %s", strings.Join(names, ", "))
 		}
 	}
-	get := func(row observe.Row, names []string) string { return row.Text(column(t, names)) }
+	get := func(row mq.Row, names []string) string { return row.Text(column(t, names)) }
 	var rows []BackupRow
 	for _, row := range t.Rows() {
 		if of := get(row, groupColumns); of != "" && strings.TrimRight(of, "@") != strings.TrimRight(group, "@") {
@@ -88,7 +88,7 @@ func readBackupRows(body []byte, group string) ([]BackupRow, error) {
 			}
 		}
 		if at := get(row, timeColumns); at != "" {
-			if found.At, err = observe.ParseStamp(at); err != nil {
+			if found.At, err = mq.ParseStamp(at); err != nil {
 				return nil, fmt.Errorf("line %d: %w", row.Line, err)
 			}
 		}
@@ -98,7 +98,7 @@ func readBackupRows(body []byte, group string) ([]BackupRow, error) {
 }
 
 // column gives the first of the names that the table has; empty: none.
-func column(t *observe.Table, names []string) string {
+func column(t *mq.Table, names []string) string {
 	for _, name := range names {
 		if t.Has(name) {
 			return name

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // structureName is what an application structure may be called (DEFINE CFSTRUCT).
@@ -119,7 +119,7 @@ func stateOf(o mqsc.Object) []string {
 	return values
 }
 
-func failedAt(o mqsc.Object) observe.Stamp { return stampOf(text(o, "FAILDATE"), text(o, "FAILTIME")) }
+func failedAt(o mqsc.Object) mq.Stamp { return stampOf(text(o, "FAILDATE"), text(o, "FAILTIME")) }
 
 // readBackups reads CFSTATUS TYPE(BACKUP).
 func (r *reader) readBackups() {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
 // readUsage reads DISPLAY USAGE TYPE(DATASET) of every member. What failed, broke

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // longestGroup is how long the name of a group is in the name of a structure in
@@ -33,15 +33,15 @@ func (r *reader) readAllocations() {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	var missing []observe.Question
+	var missing []mq.Question
 	var why error
 	for _, name := range names {
 		external := ExternalName(r.target.Name, name)
 		text := "D XCF,STR,STRNAME=" + external
-		body, err := r.ask(observe.MVS, r.target.Name, text)
+		body, err := r.ask(mq.MVS, r.target.Name, text)
 		if err != nil {
 			why = err
-			missing = append(missing, observe.Question{Language: observe.MVS, QueueManager: r.target.Name, Text: text})
+			missing = append(missing, mq.Question{Language: mq.MVS, QueueManager: r.target.Name, Text: text})
 			continue
 		}
 		for _, found := range readXCF(body) {

@@ -8,9 +8,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -38,7 +38,7 @@ func on(tb testing.TB, text []byte, wanted zos.Wanted) zos.Group {
 var sameFacts = []cmp.Option{
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }),
 	cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
-	cmp.Comparer(func(a, b observe.Stamp) bool { return a.Equal(b.Time) }),
+	cmp.Comparer(func(a, b mq.Stamp) bool { return a.Equal(b.Time) }),
 	cmpopts.IgnoreFields(bsds.Log{}, "Line"),
 	cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"),
 	cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // numberOf reads a whole number, with the per cent sign or the unit behind it
@@ -58,21 +58,21 @@ func lrsnOf(text string) bsds.LRSN {
 
 // stampOf reads a day and a time as MQ prints them, 2005-06-01 and 15.56.15; the
 // zero stamp where one of them is blank or none.
-func stampOf(day, clock string) observe.Stamp {
+func stampOf(day, clock string) mq.Stamp {
 	day, clock = strings.TrimSpace(day), strings.TrimSpace(clock)
 	if day == "" || clock == "" {
-		return observe.Stamp{}
+		return mq.Stamp{}
 	}
-	stamp, err := observe.ParseStamp(day + " " + clock)
+	stamp, err := mq.ParseStamp(day + " " + clock)
 	if err != nil {
-		return observe.Stamp{}
+		return mq.Stamp{}
 	}
 	return stamp
 }
 
 // Time converts a local time stamp of the group to a point in time. It returns zero
 // if the stamp or the group's clock is unknown.
-func (g *Group) Time(s observe.Stamp) time.Time {
+func (g *Group) Time(s mq.Stamp) time.Time {
 	if g.Observed.IsZero() {
 		return time.Time{}
 	}
@@ -82,7 +82,7 @@ func (g *Group) Time(s observe.Stamp) time.Time {
 // StampTime converts a local time stamp to a point in time, to the second. In the hour
 // that repeats when daylight saving time ends it returns the earlier time, so a backup
 // never appears newer than it is.
-func StampTime(s observe.Stamp, zone *time.Location) time.Time {
+func StampTime(s mq.Stamp, zone *time.Location) time.Time {
 	if s.IsZero() {
 		return time.Time{}
 	}
@@ -92,7 +92,7 @@ func StampTime(s observe.Stamp, zone *time.Location) time.Time {
 	for _, near := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		_, offset := at.Add(near).Zone()
 		other := s.Add(-time.Duration(offset) * time.Second).In(zone)
-		if observe.LocalStamp(other).Equal(s.Time) && other.Before(at) {
+		if mq.LocalStamp(other).Equal(s.Time) && other.Before(at) {
 			at = other
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // BenchmarkRestartMulti replays 1 GiB of log (64 MiB with -short) as a queue
@@ -24,7 +24,7 @@ func BenchmarkRestartMulti(b *testing.B) {
 	replayed := float64(e.Status().End)
 	must(b, e.Crash())
 	s := newStore(opts)
-	control, err := disk.ReadAll(opts.Disk, "qm/control")
+	control, err := fsys.ReadAll(opts.Disk, "qm/control")
 	must(b, err)
 	var speeds []float64
 	for b.Loop() {

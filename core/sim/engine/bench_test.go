@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // realEstate is a queue manager on a real disk.
@@ -19,7 +19,7 @@ func realEstate(b *testing.B, size int64) (*platform, Options, *Engine) {
 
 func realEstateWith(b *testing.B, size int64, with func(*Options)) (*platform, Options, *Engine) {
 	b.Helper()
-	d := disk.At(b.TempDir())
+	d := fsys.At(b.TempDir())
 	must(b, d.MkdirAll("log"))
 	own := newPlatform(d, size)
 	opts := Options{Disk: d, Folder: "qm"}
@@ -57,7 +57,7 @@ func BenchmarkRestart(b *testing.B) {
 	fill(b, e, total)
 	replayed := float64(e.Status().End)
 	must(b, e.Crash())
-	control, err := disk.ReadAll(opts.Disk, "qm/control")
+	control, err := fsys.ReadAll(opts.Disk, "qm/control")
 	must(b, err)
 	s := newStore(opts)
 	var speeds, ratios []float64
@@ -66,7 +66,7 @@ func BenchmarkRestart(b *testing.B) {
 			ours := restart(b, own, opts)
 			began := time.Now()
 			for _, seg := range own.list {
-				_, err := disk.ReadAll(opts.Disk, seg.Name)
+				_, err := fsys.ReadAll(opts.Disk, seg.Name)
 				must(b, err)
 			}
 			theirs := time.Since(began)

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // partBytes is how long a part of a checkpoint or an image gets, so that it
@@ -116,7 +116,7 @@ func (e *Engine) sweep() error {
 		}
 	}
 	e.untidy = false
-	return errors.Join(e.store.remove(e.store.files.Control()+disk.NewSuffix), e.store.remove(suspendedName+disk.NewSuffix))
+	return errors.Join(e.store.remove(e.store.files.Control()+fsys.NewSuffix), e.store.remove(suspendedName+fsys.NewSuffix))
 }
 
 // entries writes down the objects.

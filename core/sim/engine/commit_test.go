@@ -7,8 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // Commits that wait for the disk at the same time share one force.
@@ -111,19 +111,19 @@ func move(t *testing.T, u *Unit, backOut bool) error {
 
 // heldDisk lets a test hold up syncs of files.
 type heldDisk struct {
-	*crashdisk.Disk
+	*crashtest.Disk
 
 	hold    atomic.Pointer[chan struct{}] // the next sync waits for it; nil: none
 	arrived chan struct{}
 }
 
-func (d *heldDisk) OpenWrite(name string) (disk.File, error) {
+func (d *heldDisk) OpenWrite(name string) (fsys.File, error) {
 	f, err := d.Disk.OpenWrite(name)
 	return heldFile{f, d}, err
 }
 
 type heldFile struct {
-	disk.File
+	fsys.File
 
 	held *heldDisk
 }

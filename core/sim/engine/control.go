@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // control is what a restart must know before it can read the log. It is
@@ -120,7 +120,7 @@ func (d *decoder) refs() []Ref {
 
 func (s *store) loadControl() (control, error) {
 	name := s.path(s.files.Control())
-	b, err := disk.ReadAll(s.disk, name)
+	b, err := fsys.ReadAll(s.disk, name)
 	var c control
 	if err == nil {
 		c, err = decodeControl(b)

@@ -9,13 +9,13 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // library is the smallest platform there is: its segments are numbered, and
 // its list is forgotten with it.
 type library struct {
-	disk *crashdisk.Disk
+	disk *crashtest.Disk
 	list []wal.Segment
 }
 
@@ -52,7 +52,7 @@ func Example() {
 			panic(err)
 		}
 	}
-	d := crashdisk.New() // disk.At(folder) for a real one
+	d := crashtest.New() // disk.At(folder) for a real one
 	owner := &library{disk: d}
 	opts := engine.Options{Disk: d, Folder: "qmgr"}
 

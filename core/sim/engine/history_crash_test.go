@@ -6,9 +6,10 @@ import (
 	"slices"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
 	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/wal"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // failing does something that leaves the model as after. The power may fail
@@ -154,8 +155,8 @@ func (h *history) takeUnits() {
 }
 
 // countdown makes the disk fail after n operations.
-func countdown(n int) func(crashdisk.Op) error {
-	return func(crashdisk.Op) error {
+func countdown(n int) func(crashtest.Op) error {
+	return func(crashtest.Op) error {
 		if n--; n < 0 {
 			return errors.New("the power failed")
 		}

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // realFolders is a queue manager on a real file system, laid out in folders.
 func realFolders(t *testing.T) (s *estate, root string) {
 	t.Helper()
 	root = t.TempDir()
-	d := disk.At(root)
+	d := fsys.At(root)
 	s = &estate{t: t, own: newPlatform(d, 256<<10)}
 	s.opts = Options{Disk: d, Folder: "var/qmgrs/QM1", Files: folders{}, Costs: &seedCosts, Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
 	s.must(d.MkdirAll("log"))

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // memory is the file beside a queue's own that a suspension leaves: what the
@@ -88,7 +88,7 @@ func decodeMemory(b []byte) (*memory, error) {
 // loadMemory reads the file that a suspension, which the end of the log tells
 // from others, has left beside an object's own.
 func (s *store) loadMemory(o *object, end wal.LSN) (*memory, error) {
-	b, err := disk.ReadAll(s.disk, s.path(s.memory(o.ref)))
+	b, err := fsys.ReadAll(s.disk, s.path(s.memory(o.ref)))
 	if err != nil {
 		return nil, err
 	}

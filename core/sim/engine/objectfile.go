@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // An object's file is a magic and then batches, each the changes from one
@@ -172,7 +172,7 @@ func (o *object) harden(p *batch) error {
 // fs.ErrNotExist is about the file, any other about the disk.
 func (s *store) load(ref Ref) (*object, error) {
 	name := s.path(s.object(ref))
-	content, err := disk.ReadAll(s.disk, name)
+	content, err := fsys.ReadAll(s.disk, name)
 	if err != nil {
 		return nil, err
 	}
@@ -208,7 +208,7 @@ func (s *store) probe(o *object) error {
 }
 
 // probeFile compares the magic and the head of the last batch.
-func probeFile(f disk.File, is *fileState) error {
+func probeFile(f fsys.File, is *fileState) error {
 	size, err := f.Size()
 	if err != nil {
 		return err
@@ -234,6 +234,6 @@ func probeFile(f disk.File, is *fileState) error {
 // folder in the place of a file, or a file in that of a folder, is no file
 // either.
 func unreadable(err error) bool {
-	return errors.Is(err, ErrFormat) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, disk.ErrNotRegular) ||
+	return errors.Is(err, ErrFormat) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fsys.ErrNotRegular) ||
 		errors.Is(err, syscall.EISDIR) || errors.Is(err, syscall.ENOTDIR)
 }

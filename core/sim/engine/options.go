@@ -1,12 +1,12 @@
 package engine
 
-import "github.com/mqhk/mqhk/core/wal/disk"
+import "github.com/mqhk/mqhk/internal/fsys"
 
 // Options are what a queue manager runs with. They are the platform's and the
 // same at every start; those that say how the log is written may change.
 type Options struct {
 	// Disk holds the log's segments and the folder of the queue manager.
-	Disk disk.FS
+	Disk fsys.FS
 	// Folder on the disk for the files of objects and the control file.
 	Folder string
 	// Files says where in the folder they are. Nil: all of them lie in it,

@@ -9,7 +9,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // The order in which log, files, names and control file become durable, one
@@ -21,7 +22,7 @@ import (
 type stopped struct {
 	how   string
 	cause error // what every later step answers
-	crash func(*crashdisk.Disk)
+	crash func(*crashtest.Disk)
 }
 
 // stops are the ways. After the death of the processes all is seen that was
@@ -30,12 +31,12 @@ type stopped struct {
 // be written.
 func stops() []stopped {
 	all := []stopped{
-		{"nothing is kept", crashdisk.ErrPower, (*crashdisk.Disk).Crash},
-		{"everything is kept", crashdisk.ErrPower, (*crashdisk.Disk).Kill},
-		{"everything is seen", syscall.EIO, (*crashdisk.Disk).Kill},
+		{"nothing is kept", crashtest.ErrPower, (*crashtest.Disk).Crash},
+		{"everything is kept", crashtest.ErrPower, (*crashtest.Disk).Kill},
+		{"everything is seen", syscall.EIO, (*crashtest.Disk).Kill},
 	}
 	for seed := range uint64(12) {
-		all = append(all, stopped{fmt.Sprintf("something is kept (%d)", seed), crashdisk.ErrPower, func(d *crashdisk.Disk) {
+		all = append(all, stopped{fmt.Sprintf("something is kept (%d)", seed), crashtest.ErrPower, func(d *crashtest.Disk) {
 			d.CrashScattered(rand.New(rand.NewPCG(seed, 3)))
 		}})
 	}
@@ -61,7 +62,7 @@ func (o ordered) everywhere(t *testing.T) {
 		for _, stopped := range stops() {
 			s := newEstate(t, 64<<10)
 			o.ready(s)
-			s.disk.Fault(crashdisk.FailAfter(stop, stopped.cause))
+			s.disk.Fault(crashtest.FailAfter(stop, stopped.cause))
 			err := o.do(s)
 			s.disk.Fault(nil)
 			if done = err == nil; !done && !errors.Is(err, stopped.cause) {
@@ -123,8 +124,8 @@ func TestOrderOfACheckpoint(t *testing.T) {
 			s.must(err)
 			s.define("B")
 			s.put("B", "B1")
-			s.disk.Fault(func(op crashdisk.Op) error {
-				if op.Kind == crashdisk.Create && op.Name == "qm/control.new" {
+			s.disk.Fault(func(op crashtest.Op) error {
+				if op.Kind == crashtest.Create && op.Name == "qm/control.new" {
 					return syscall.ENOSPC
 				}
 				return nil

@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 var testID = wal.ID{7, 7, 7}
 
 // platform is an owner whose list of segments survives every crash.
 type platform struct {
-	disk disk.FS
+	disk fsys.FS
 	size int64
 
 	mu     sync.Mutex
@@ -32,7 +32,7 @@ type platform struct {
 	taken  map[string]uint64 // what Begun was told, by segment
 }
 
-func newPlatform(d disk.FS, size int64) *platform {
+func newPlatform(d fsys.FS, size int64) *platform {
 	return &platform{disk: d, size: size, now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 }
 
@@ -94,7 +94,7 @@ func (p *platform) Imaged(object Ref, m Marks) {
 // estate is a queue manager under test with its disk and its owner.
 type estate struct {
 	t    *testing.T
-	disk *crashdisk.Disk
+	disk *crashtest.Disk
 	own  *platform
 	opts Options
 	e    *Engine
@@ -108,7 +108,7 @@ func newEstate(t *testing.T, size int64) *estate {
 // newEstateWith is newEstate with other options.
 func newEstateWith(t *testing.T, size int64, with func(*Options)) *estate {
 	t.Helper()
-	d := crashdisk.New()
+	d := crashtest.New()
 	s := &estate{t: t, disk: d, own: newPlatform(d, size)}
 	s.opts = Options{Disk: d, Folder: "qm", Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
 	with(&s.opts)

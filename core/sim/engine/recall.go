@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // recallObject gives an object the messages that it had. One whose own file is
@@ -52,7 +52,7 @@ func (s *store) reload(o *object) error {
 // reread gives the object that the file holds.
 func (s *store) reread(o *object) (*object, error) {
 	name := s.path(s.object(o.ref))
-	content, err := disk.ReadAll(s.disk, name)
+	content, err := fsys.ReadAll(s.disk, name)
 	if err != nil {
 		return nil, err
 	}

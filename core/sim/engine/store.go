@@ -10,12 +10,12 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // store is the folder with the files of objects and the control file.
 type store struct {
-	disk   disk.FS
+	disk   fsys.FS
 	folder string
 	files  Files
 	noSync bool
@@ -124,9 +124,9 @@ func (s *store) put(name string, content []byte) error {
 	}
 	s.renamed(name)
 	if s.noSync {
-		return disk.ReplaceNoSync(s.disk, s.path(name), content)
+		return fsys.ReplaceNoSync(s.disk, s.path(name), content)
 	}
-	return disk.ReplaceNoSyncDir(s.disk, s.path(name), content)
+	return fsys.ReplaceNoSyncDir(s.disk, s.path(name), content)
 }
 
 // renamed remembers that a name in a folder is not durable.
@@ -182,7 +182,7 @@ func (s *store) sweep(wanted map[string]bool) error {
 }
 
 func swept(name string) bool {
-	return strings.HasSuffix(name, disk.NewSuffix) || strings.HasSuffix(name, memorySuffix)
+	return strings.HasSuffix(name, fsys.NewSuffix) || strings.HasSuffix(name, memorySuffix)
 }
 
 // clear removes the file of an object that is there no more, with its folder,
@@ -201,5 +201,5 @@ func (s *store) clear(ref Ref) error {
 
 // tidy removes what a crash may leave beside a file.
 func (s *store) tidy(name string) error {
-	return errors.Join(s.remove(name+disk.NewSuffix), s.remove(name+memorySuffix), s.remove(name+memorySuffix+disk.NewSuffix))
+	return errors.Join(s.remove(name+fsys.NewSuffix), s.remove(name+memorySuffix), s.remove(name+memorySuffix+fsys.NewSuffix))
 }

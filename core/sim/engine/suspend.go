@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Suspend stops the queue manager so that [Resume] goes on as if nothing had
@@ -94,8 +94,8 @@ func (s *store) forget(left *suspension) {
 	for _, o := range left.objects {
 		if o.memory {
 			_ = s.remove(s.memory(o.ref))
-			_ = s.remove(s.memory(o.ref) + disk.NewSuffix)
+			_ = s.remove(s.memory(o.ref) + fsys.NewSuffix)
 		}
 	}
-	_ = s.remove(suspendedName + disk.NewSuffix)
+	_ = s.remove(suspendedName + fsys.NewSuffix)
 }

@@ -10,7 +10,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // snapshot is all that a suspension must keep.
@@ -280,8 +281,8 @@ func (s *estate) after(what string, before snapshot) (suspended bool) {
 func TestSuspendOrder(t *testing.T) {
 	s := busy(t)
 	var done []string
-	s.disk.Fault(func(op crashdisk.Op) error {
-		if op.Kind == crashdisk.Sync || op.Kind == crashdisk.SyncDir || op.Kind == crashdisk.Rename {
+	s.disk.Fault(func(op crashtest.Op) error {
+		if op.Kind == crashtest.Sync || op.Kind == crashtest.SyncDir || op.Kind == crashtest.Rename {
 			done = append(done, string(op.Kind)+" "+op.Name)
 		}
 		return nil

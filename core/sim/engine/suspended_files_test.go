@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // contents gives a file of the queue manager.
@@ -77,8 +77,8 @@ func TestSuspendAfterAFailedCheckpoint(t *testing.T) {
 	s.must(err)
 	s.put("A", "2")
 	s.put("B", "3")
-	s.disk.Fault(func(op crashdisk.Op) error {
-		if op.Kind == crashdisk.Sync && op.Name == "qm/queue-B.obj" {
+	s.disk.Fault(func(op crashtest.Op) error {
+		if op.Kind == crashtest.Sync && op.Name == "qm/queue-B.obj" {
 			return syscall.ENOSPC
 		}
 		return nil

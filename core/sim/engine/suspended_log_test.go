@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/mqhk/mqhk/core/wal"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/core/wal"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // spread is a busy queue manager whose log has several segments behind the

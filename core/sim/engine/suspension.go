@@ -6,7 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // suspension is the file "suspended": all that memory had but the messages.
@@ -129,7 +129,7 @@ func (d *decoder) unit() *Unit {
 
 // loadSuspension reads the file that a suspension has left.
 func (s *store) loadSuspension() (*suspension, error) {
-	b, err := disk.ReadAll(s.disk, s.path(suspendedName))
+	b, err := fsys.ReadAll(s.disk, s.path(suspendedName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotSuspended
 	}

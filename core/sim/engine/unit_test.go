@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 func TestUnitOfWork(t *testing.T) {
@@ -158,7 +158,7 @@ func TestObjects(t *testing.T) {
 func TestOnARealDisk(t *testing.T) {
 	for _, noSync := range []bool{false, true} {
 		ctx := t.Context()
-		d := disk.At(t.TempDir())
+		d := fsys.At(t.TempDir())
 		s := &estate{t: t, own: newPlatform(d, 64<<10), opts: Options{Disk: d, Folder: "qm", NoSync: noSync}}
 		s.must(d.MkdirAll("log"))
 		var err error

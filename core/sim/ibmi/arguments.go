@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/cl"
+	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 

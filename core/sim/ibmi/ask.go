@@ -7,19 +7,20 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/wording"
 )
 
-var _ observe.Asker = (*Machine)(nil)
+var _ mq.Asker = (*Machine)(nil)
 
 // owner is the user profile under which questions are asked and commands are
 // given where no other is named.
 const owner = "QMQM"
 
 // Ask is [Machine.AskAs] of QMQM, who may ask everything.
-func (m *Machine) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (m *Machine) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	return m.AskAs(ctx, owner, q)
 }
 
@@ -27,53 +28,53 @@ func (m *Machine) Ask(ctx context.Context, q observe.Question) (observe.Answer, 
 // system's clock. What the user may not see is left out or is an error, as the
 // system has it.
 //
-// What is no display is *observe.Refused; a language that the system does not
-// speak and a queue manager that it does not have are *observe.NotAnswered; an
-// error that the system would answer is *observe.Failed, with the text of its
+// What is no display is *mq.Refused; a language that the system does not
+// speak and a queue manager that it does not have are *mq.NotAnswered; an
+// error that the system would answer is *mq.Failed, with the text of its
 // message. It changes nothing.
-func (m *Machine) AskAs(ctx context.Context, user string, q observe.Question) (observe.Answer, error) {
+func (m *Machine) AskAs(ctx context.Context, user string, q mq.Question) (mq.Answer, error) {
 	if err := ctx.Err(); err != nil {
-		return observe.Answer{}, fmt.Errorf("asking %s: %w", q, err)
+		return mq.Answer{}, fmt.Errorf("asking %s: %w", q, err)
 	}
-	class, _, err := observe.Classify(q.Language, q.Text)
+	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
-		return observe.Answer{}, &observe.Refused{Question: q, Why: err.Error()}
-	case class != observe.Display:
-		return observe.Answer{}, &observe.Refused{Question: q, Why: "it is a " + class.String()}
+		return mq.Answer{}, &mq.Refused{Question: q, Why: err.Error()}
+	case class != classify.Display:
+		return mq.Answer{}, &mq.Refused{Question: q, Why: "it is a " + class.String()}
 	}
 	if _, err := m.Manager(q.QueueManager); err != nil {
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
 	at := m.sys.Now()
 	body, err := viewer{m, user}.answer(ctx, q)
 	if err != nil {
-		return observe.Answer{}, failure(q, err)
+		return mq.Answer{}, failure(q, err)
 	}
-	return observe.Answer{Body: body, At: at}, nil
+	return mq.Answer{Body: body, At: at}, nil
 }
 
 // answer asks who speaks the language.
-func (m viewer) answer(ctx context.Context, q observe.Question) ([]byte, error) {
+func (m viewer) answer(ctx context.Context, q mq.Question) ([]byte, error) {
 	if _, err := m.sys.Profile(m.user); err != nil {
 		return nil, err
 	}
 	switch q.Language {
-	case observe.SQL:
+	case mq.SQL:
 		return m.askService(q.Text)
-	case observe.MQSC:
+	case mq.MQSC:
 		return m.askMQSC(q)
-	case observe.CL:
+	case mq.CL:
 		return m.askCL(ctx, q.Text)
-	case observe.UsrSpc:
+	case mq.UsrSpc:
 		library, name, _ := strings.Cut(strings.ToUpper(strings.TrimSpace(q.Text)), "/")
 		return m.space(os400.ID{Library: library, Name: name})
-	case observe.File:
+	case mq.File:
 		return m.stream(strings.TrimSpace(q.Text))
-	case observe.Space:
+	case mq.Space:
 		return m.askSpace(q.Text)
 	default:
-		return nil, &observe.NotAnswered{Question: q}
+		return nil, &mq.NotAnswered{Question: q}
 	}
 }
 
@@ -97,16 +98,16 @@ func (m viewer) stream(path string) ([]byte, error) {
 
 // failure turns an error into one that a question may have. What is neither
 // the system's answer nor the question's fault stays what it is.
-func failure(q observe.Question, err error) error {
+func failure(q mq.Question, err error) error {
 	var escaped *os400.Error
 	switch {
-	case errors.As(err, new(*observe.NotAnswered)), errors.As(err, new(*observe.Failed)):
+	case errors.As(err, new(*mq.NotAnswered)), errors.As(err, new(*mq.Failed)):
 		return err
-	case errors.Is(err, fs.ErrNotExist) && q.Language == observe.File:
+	case errors.Is(err, fs.ErrNotExist) && q.Language == mq.File:
 		t := wording.Of("CPFA0A9")
-		return &observe.Failed{Question: q, Body: []byte("CPFA0A9: " + t.Fill(q.Text) + "\n")}
+		return &mq.Failed{Question: q, Body: []byte("CPFA0A9: " + t.Fill(q.Text) + "\n")}
 	case errors.As(err, &escaped):
-		return &observe.Failed{Question: q, Body: []byte(escaped.ID + ": " + escaped.Text + "\n")}
+		return &mq.Failed{Question: q, Body: []byte(escaped.ID + ": " + escaped.Text + "\n")}
 	default:
 		return fmt.Errorf("asking %s: %w", q, err)
 	}

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
@@ -17,40 +17,40 @@ func TestWhatIsNotAnswered(t *testing.T) {
 	s := newStation(t)
 	s.manager("TEST")
 	for _, test := range []struct {
-		language          observe.Language
+		language          mq.Language
 		manager, question string
 		want              string // refused, unanswered, or what the body of a failure holds
 	}{
-		{observe.CL, "TEST", "DLTJRNRCV JRNRCV(QMTEST/AMQA000000)", "refused"},
-		{observe.CL, "TEST", "CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)", "refused"},
-		{observe.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN)", "refused"},
-		{observe.CL, "TEST", "DSPLIB LIB(QMTEST)", "CPF0006"},
-		{observe.CL, "TEST", "WRKJRNA JRN(QMTEST/NOJRN) OUTPUT(*PRINT)", "CPF9801"},
-		{observe.CL, "TEST", "CALL PGM(X)", "refused"},
-		{observe.MQSC, "TEST", "ALTER QMGR DESCR('x')", "refused"},
-		{observe.MQSC, "NOBODY", "DISPLAY QMSTATUS", "unanswered"},
-		{observe.MQSC, "test", "DISPLAY QMSTATUS", "unanswered"},
-		{observe.CTL, "TEST", "dspmq", "unanswered"},
-		{observe.Syslog, "TEST", "x", "unanswered"},
-		{observe.Store, "TEST", "QUEUE_MANAGER='TEST'", "unanswered"},
-		{observe.SQL, "TEST", "DELETE FROM X", "refused"},
-		{observe.SQL, "TEST", "QSYS2.SYSCOLUMNS", "SQL0204"},
-		{observe.SQL, "TEST", "SYSTOOLS.SPLIT", "SQL0204"},
-		{observe.SQL, "TEST", "QSYS2.JOURNAL_INFO JOURNAL_COLOUR='RED'", "SQL0206"},
-		{observe.UsrSpc, "TEST", "QMTEST/NOSPACE", "CPF9801"},
-		{observe.UsrSpc, "TEST", "NOSPACE", "CPF9801"},
-		{observe.File, "TEST", "/QIBM/nothing", "CPFA0A9"},
-		{observe.File, "TEST", "/QSYS.LIB/QMTEST.LIB/NOSPACE.USRSPC", "CPFA0A9"},
-		{observe.Space, "TEST", "IASP1", "CPF9801"},
+		{mq.CL, "TEST", "DLTJRNRCV JRNRCV(QMTEST/AMQA000000)", "refused"},
+		{mq.CL, "TEST", "CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)", "refused"},
+		{mq.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN)", "refused"},
+		{mq.CL, "TEST", "DSPLIB LIB(QMTEST)", "CPF0006"},
+		{mq.CL, "TEST", "WRKJRNA JRN(QMTEST/NOJRN) OUTPUT(*PRINT)", "CPF9801"},
+		{mq.CL, "TEST", "CALL PGM(X)", "refused"},
+		{mq.MQSC, "TEST", "ALTER QMGR DESCR('x')", "refused"},
+		{mq.MQSC, "NOBODY", "DISPLAY QMSTATUS", "unanswered"},
+		{mq.MQSC, "test", "DISPLAY QMSTATUS", "unanswered"},
+		{mq.CTL, "TEST", "dspmq", "unanswered"},
+		{mq.Syslog, "TEST", "x", "unanswered"},
+		{mq.Store, "TEST", "QUEUE_MANAGER='TEST'", "unanswered"},
+		{mq.SQL, "TEST", "DELETE FROM X", "refused"},
+		{mq.SQL, "TEST", "QSYS2.SYSCOLUMNS", "SQL0204"},
+		{mq.SQL, "TEST", "SYSTOOLS.SPLIT", "SQL0204"},
+		{mq.SQL, "TEST", "QSYS2.JOURNAL_INFO JOURNAL_COLOUR='RED'", "SQL0206"},
+		{mq.UsrSpc, "TEST", "QMTEST/NOSPACE", "CPF9801"},
+		{mq.UsrSpc, "TEST", "NOSPACE", "CPF9801"},
+		{mq.File, "TEST", "/QIBM/nothing", "CPFA0A9"},
+		{mq.File, "TEST", "/QSYS.LIB/QMTEST.LIB/NOSPACE.USRSPC", "CPFA0A9"},
+		{mq.Space, "TEST", "IASP1", "CPF9801"},
 	} {
-		q := observe.Question{Language: test.language, QueueManager: test.manager, Text: test.question}
+		q := mq.Question{Language: test.language, QueueManager: test.manager, Text: test.question}
 		answer, err := s.m.Ask(s.ctx, q)
-		var failed *observe.Failed
+		var failed *mq.Failed
 		switch {
 		case err == nil:
 			t.Errorf("%s was answered: %s", q, answer.Body)
-		case errors.As(err, new(*observe.Refused)) && test.want == "refused":
-		case errors.As(err, new(*observe.NotAnswered)) && test.want == "unanswered":
+		case errors.As(err, new(*mq.Refused)) && test.want == "refused":
+		case errors.As(err, new(*mq.NotAnswered)) && test.want == "unanswered":
 		case errors.As(err, &failed) && strings.Contains(string(failed.Body), test.want):
 		default:
 			t.Errorf("%s: %v, not %s", q, err, test.want)
@@ -63,13 +63,13 @@ func TestAskAfterTheEnd(t *testing.T) {
 	s.manager("TEST")
 	ctx, cancel := context.WithCancel(s.ctx)
 	cancel()
-	q := observe.Question{Language: observe.MQSC, QueueManager: "TEST", Text: "DISPLAY QMSTATUS"}
+	q := mq.Question{Language: mq.MQSC, QueueManager: "TEST", Text: "DISPLAY QMSTATUS"}
 	if _, err := s.m.Ask(ctx, q); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a context that has ended: %v", err)
 	}
 	s.cl("ENDMQM TEST OPTION(*IMMED)")
 	_, err := s.m.Ask(s.ctx, q)
-	var failed *observe.Failed
+	var failed *mq.Failed
 	if !errors.As(err, &failed) || !strings.HasPrefix(string(failed.Body), "AMQ8146E: ") {
 		t.Errorf("with a queue manager that has ended: %v", err)
 	}
@@ -97,7 +97,7 @@ func TestServiceRows(t *testing.T) {
 		"REPLY_LIST_INFO": 0,
 		"ACTIVE_JOB_INFO": 0,
 	} {
-		table, err := observe.ReadTable([]byte(s.ask(observe.SQL, "TEST", question)))
+		table, err := mq.ReadTable([]byte(s.ask(mq.SQL, "TEST", question)))
 		s.must(err)
 		if got := len(table.Rows()); got != rows {
 			t.Errorf("%s: %d rows, not %d", question, got, rows)
@@ -111,7 +111,7 @@ func TestReceiverColumns(t *testing.T) {
 	m := s.manager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	s.fill(m, "DEEP", 1)
-	table, err := observe.ReadTable([]byte(s.ask(observe.SQL, "TEST", "JOURNAL_RECEIVER_INFO")))
+	table, err := mq.ReadTable([]byte(s.ask(mq.SQL, "TEST", "JOURNAL_RECEIVER_INFO")))
 	s.must(err)
 	rows := table.Rows()
 	for i, r := range s.receivers(m) {
@@ -137,10 +137,10 @@ func TestRoom(t *testing.T) {
 	s.manager("TEST")
 	s.must(s.m.System().SetCapacity(64_000_000))
 	storage := s.m.System().Storage()
-	if got, want := s.ask(observe.Space, "TEST", "*system"), fmt.Sprintf("size 64000000\nfree %d\n", storage.Free); got != want {
+	if got, want := s.ask(mq.Space, "TEST", "*system"), fmt.Sprintf("size 64000000\nfree %d\n", storage.Free); got != want {
 		t.Errorf("SPACE: %q, not %q", got, want)
 	}
-	table, err := observe.ReadTable([]byte(s.ask(observe.SQL, "TEST", "QSYS2.ASP_INFO ASP_NUMBER='1'")))
+	table, err := mq.ReadTable([]byte(s.ask(mq.SQL, "TEST", "QSYS2.ASP_INFO ASP_NUMBER='1'")))
 	s.must(err)
 	if row := table.Rows()[0]; row.Text("TOTAL_CAPACITY") != "64" || row.Text("TOTAL_CAPACITY_AVAILABLE") != strconv.FormatInt(storage.Free/1_000_000, 10) {
 		t.Errorf("ASP_INFO: %v of %+v", row, storage)
@@ -153,10 +153,10 @@ func TestAskingMeanwhile(t *testing.T) {
 	m := s.manager("TEST")
 	s.must(m.DefineQueue(s.ctx, "DEEP", nil))
 	var group sync.WaitGroup
-	for _, q := range []observe.Question{
-		{Language: observe.SQL, Text: "JOURNAL_RECEIVER_INFO"}, {Language: observe.MQSC, Text: "DISPLAY QMSTATUS"},
-		{Language: observe.MQSC, Text: "DISPLAY CONN(*)"}, {Language: observe.UsrSpc, Text: "QMTEST/AMQJRNINF"},
-		{Language: observe.SQL, Text: "MESSAGE_QUEUE_INFO"}, {Language: observe.CL, Text: "DSPMQMSTS TEST"},
+	for _, q := range []mq.Question{
+		{Language: mq.SQL, Text: "JOURNAL_RECEIVER_INFO"}, {Language: mq.MQSC, Text: "DISPLAY QMSTATUS"},
+		{Language: mq.MQSC, Text: "DISPLAY CONN(*)"}, {Language: mq.UsrSpc, Text: "QMTEST/AMQJRNINF"},
+		{Language: mq.SQL, Text: "MESSAGE_QUEUE_INFO"}, {Language: mq.CL, Text: "DSPMQMSTS TEST"},
 	} {
 		q.QueueManager = "TEST"
 		group.Go(func() {
@@ -179,9 +179,9 @@ func TestAskingChangesNothing(t *testing.T) {
 	_, err := m.Put(s.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")})
 	s.must(err)
 	for range 2 {
-		before := s.ask(observe.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.ask(observe.SQL, "TEST", "MESSAGE_QUEUE_INFO")
-		s.ask(observe.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN) OUTPUT(*PRINT) DETAIL(*RCVDIR)")
-		after := s.ask(observe.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.ask(observe.SQL, "TEST", "MESSAGE_QUEUE_INFO")
+		before := s.ask(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.ask(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
+		s.ask(mq.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN) OUTPUT(*PRINT) DETAIL(*RCVDIR)")
+		after := s.ask(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + s.ask(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
 		if before != after {
 			t.Errorf("before\n%s\nafter\n%s", before, after)
 		}

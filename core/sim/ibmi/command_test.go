@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/cl"
+	"github.com/mqhk/mqhk/core/format/cl"
 )
 
 // The table is read by people: a default that its own parameter would refuse,

@@ -5,9 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Whatever is typed, nothing panics, and what is refused is refused with an
@@ -26,7 +27,7 @@ func FuzzCL(f *testing.F) {
 	s := newStation(f)
 	s.manager("TEST")
 	s.must(s.m.Suspend(s.ctx))
-	s.disk = disk.ReadOnly(s.disk)
+	s.disk = fsys.ReadOnly(s.disk)
 	s.reopen()
 	f.Fuzz(func(t *testing.T, text string) {
 		job := *s.job
@@ -54,10 +55,10 @@ func FuzzAsk(f *testing.F) {
 	s := newStation(f)
 	s.manager("TEST")
 	f.Fuzz(func(t *testing.T, language, text string) {
-		q := observe.Question{Language: observe.Language(language), QueueManager: "TEST", Text: text}
+		q := mq.Question{Language: mq.Language(language), QueueManager: "TEST", Text: text}
 		_, err := s.m.Ask(s.ctx, q)
-		class, _, _ := observe.Classify(q.Language, text)
-		if refused := errors.As(err, new(*observe.Refused)); refused != (class != observe.Display) {
+		class, _, _ := classify.Classify(q.Language, text)
+		if refused := errors.As(err, new(*mq.Refused)); refused != (class != classify.Display) {
 			t.Errorf("%s is a %s: %v", q, class, err)
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/ibmi/wording"
 )
@@ -57,19 +57,19 @@ var errSyntax = errors.New("syntax error")
 
 // askMQSC answers a DISPLAY in the layout of runmqsc. A command that it can't
 // read is answered with AMQ8405I, as runmqsc does; a queue manager that does
-// not run is *observe.Failed with AMQ8146E, and a user who may not ask with
+// not run is *mq.Failed with AMQ8146E, and a user who may not ask with
 // AMQ8135E.
-func (m viewer) askMQSC(q observe.Question) ([]byte, error) {
+func (m viewer) askMQSC(q mq.Question) ([]byte, error) {
 	manager, err := m.Manager(q.QueueManager)
 	if err != nil {
 		return nil, err
 	}
 	if !m.mayAdminister(m.user) {
-		return nil, &observe.Failed{Question: q, Body: []byte("AMQ8135E: " + wording.Of("AMQ8135").Text + "\n")}
+		return nil, &mq.Failed{Question: q, Body: []byte("AMQ8135E: " + wording.Of("AMQ8135").Text + "\n")}
 	}
 	if !running(manager) {
 		t := wording.Of("AMQ8146")
-		return nil, &observe.Failed{Question: q, Body: []byte("AMQ8146E: " + t.Fill(manager.Name()) + "\n")}
+		return nil, &mq.Failed{Question: q, Body: []byte("AMQ8146E: " + t.Fill(manager.Name()) + "\n")}
 	}
 	command, err := mqsc.ParseCommand(q.Text)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // What runmqsc prints is read back by the reader that reads real answers.
@@ -37,7 +37,7 @@ func TestDisplays(t *testing.T) {
 		{"DISPLAY QLOCAL('a')", 0, nil, ""},
 		{"DISPLAY CONN(*) ALL", 0, nil, ""},
 	} {
-		answer, err := mqsc.ParseAnswer([]byte(s.ask(observe.MQSC, "TEST", test.question)))
+		answer, err := mqsc.ParseAnswer([]byte(s.ask(mq.MQSC, "TEST", test.question)))
 		if err != nil {
 			t.Fatalf("%s: %v", test.question, err)
 		}
@@ -70,7 +70,7 @@ func TestUnreadableDisplays(t *testing.T) {
 		"DISPLAY QLOCAL(A) WHERE(CURDEPTH GT)", "DISPLAY QLOCAL(A) WHERE(COLOUR EQ RED)", "DISPLAY QLOCAL(A) WHERE(CURDEPTH IS 3)",
 		"DISPLAY CHSTATUS(*)",
 	} {
-		body := s.ask(observe.MQSC, "TEST", question)
+		body := s.ask(mq.MQSC, "TEST", question)
 		answer, err := mqsc.ParseAnswer([]byte(body))
 		if err != nil || !answer.SyntaxError() || !strings.Contains(body, "AMQ8405I: ") {
 			t.Errorf("%s: %v\n%s", question, err, body)

@@ -3,7 +3,7 @@ package ibmi
 import (
 	"slices"
 
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
 // filter reads WHERE(attribute operator value). Without one everything fits.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -19,16 +20,16 @@ import (
 // hosted asks a machine as the agent does: what the host answers is empty.
 type hosted struct{ *Machine }
 
-func (h hosted) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (h hosted) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
-		return observe.Answer{}, nil
+		return mq.Answer{}, nil
 	}
 	return h.Machine.Ask(ctx, q)
 }
 
 // target is how the agent knows a queue manager of the test.
-func target(m *qmgr.Manager) observe.Target {
-	return observe.Target{Name: m.Name(), Platform: observe.IBMi, Library: m.Library()}
+func target(m *qmgr.Manager) mq.Target {
+	return mq.Target{Name: m.Name(), Platform: mq.IBMi, Library: m.Library()}
 }
 
 // What package observe reads from a machine is what the machine has: marks,

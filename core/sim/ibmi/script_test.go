@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
@@ -115,7 +115,7 @@ func (s *script) command(text string) string {
 
 func (s *script) question(text string) string {
 	language, rest, _ := strings.Cut(text, " ")
-	answer, err := s.m.AskAs(s.ctx, s.job.User, observe.Question{Language: observe.Language(language), QueueManager: s.manager.Name(), Text: rest})
+	answer, err := s.m.AskAs(s.ctx, s.job.User, mq.Question{Language: mq.Language(language), QueueManager: s.manager.Name(), Text: rest})
 	if err != nil {
 		return indent("! " + err.Error())
 	}

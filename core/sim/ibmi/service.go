@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
@@ -23,7 +23,7 @@ type column[T any] struct {
 type service struct {
 	columns []string
 	// rows gives those that fit all conditions, whose columns there are.
-	rows func(m viewer, where []observe.Condition) ([][]string, error)
+	rows func(m viewer, where []classify.Condition) ([][]string, error)
 }
 
 // viewOf makes a service of its columns and of what it shows.
@@ -34,7 +34,7 @@ func viewOf[T any](all func(viewer) ([]T, error), columns ...column[T]) service 
 		at[c.name] = i
 		s.columns = append(s.columns, c.name)
 	}
-	s.rows = func(m viewer, where []observe.Condition) ([][]string, error) {
+	s.rows = func(m viewer, where []classify.Condition) ([][]string, error) {
 		objects, err := all(m)
 		if err != nil {
 			return nil, err
@@ -76,7 +76,7 @@ var services = sync.OnceValue(func() map[string]service {
 // askService answers with CSV under the names of all columns. A service that
 // the system does not have is SQL0204, a column SQL0206.
 func (m viewer) askService(text string) ([]byte, error) {
-	name, where, err := observe.ParseService(text)
+	name, where, err := classify.ParseService(text)
 	if err != nil {
 		return nil, fmt.Errorf("reading the name of a service: %w", err)
 	}

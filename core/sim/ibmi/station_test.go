@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // clock is the system's, in summer time. It goes when it is told, and by a step
@@ -41,7 +41,7 @@ func (c *clock) advance(d time.Duration) {
 type station struct {
 	t     testing.TB
 	ctx   context.Context
-	disk  disk.FS
+	disk  fsys.FS
 	clock *clock
 	m     *Machine
 	job   *os400.Job
@@ -50,7 +50,7 @@ type station struct {
 func newStation(tb testing.TB) *station {
 	tb.Helper()
 	s := &station{
-		t: tb, ctx: context.Background(), disk: crashdisk.New(),
+		t: tb, ctx: context.Background(), disk: crashtest.New(),
 		clock: &clock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))},
 		job:   &os400.Job{Name: "000001/QMQM/NIGHTLY", User: "QMQM"},
 	}
@@ -127,9 +127,9 @@ func (s *station) tick(d time.Duration) {
 }
 
 // ask asks a question that has to be answered.
-func (s *station) ask(language observe.Language, queueManager, text string) string {
+func (s *station) ask(language mq.Language, queueManager, text string) string {
 	s.t.Helper()
-	answer, err := s.m.Ask(s.ctx, observe.Question{Language: language, QueueManager: queueManager, Text: text})
+	answer, err := s.m.Ask(s.ctx, mq.Question{Language: language, QueueManager: queueManager, Text: text})
 	if err != nil {
 		s.t.Fatalf("%s %s: %v", language, text, err)
 	}

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr/ledger"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/testutil/xarm"
 )
 
 // refusal is a command that fails with a code and words on standard error.
@@ -332,7 +332,7 @@ func TestTransactions(t *testing.T) {
 
 // absent is a resource manager that can be away.
 type absent struct {
-	*ledger.Ledger
+	*xarm.Ledger
 	gone bool
 }
 
@@ -354,7 +354,7 @@ func TestTransactionsOfResourceManagers(t *testing.T) {
 	with := func(gone bool, do func(*Host, *qmgr.Manager, *absent)) {
 		t.Helper()
 		m.on(func(h *Host) {
-			books, err := ledger.Open(disk.At(m.root), "bank.json", "BANK")
+			books, err := xarm.Open(fsys.At(m.root), "bank.json", "BANK")
 			m.must(err)
 			bank := &absent{books, gone}
 			m.must(h.Manager("QM1").Connect(t.Context(), bank))

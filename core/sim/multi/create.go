@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // parents are the folders below which a queue manager has its data and its log
@@ -57,7 +57,7 @@ func (h *Host) isFolder(name string) bool {
 	}
 	f, err := h.disk.Open(name) // a disk in memory lists any folder, and has none
 	if err != nil {
-		return errors.Is(err, disk.ErrNotRegular)
+		return errors.Is(err, fsys.ErrNotRegular)
 	}
 	_ = f.Close() // nothing was read
 	return true

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/multi"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // A machine in memory: a queue manager is made and started, its objects are
@@ -15,7 +15,7 @@ import (
 func ExampleHost_Run() {
 	ctx := context.Background()
 	now := time.Date(2026, 3, 10, 22, 0, 0, 0, time.UTC)
-	host, err := multi.Create(multi.Options{Disk: crashdisk.New(), Now: func() time.Time { return now }}, multi.Settings{Name: "lnx1"})
+	host, err := multi.Create(multi.Options{Disk: crashtest.New(), Now: func() time.Time { return now }}, multi.Settings{Name: "lnx1"})
 	if err != nil {
 		fmt.Println(err)
 		return

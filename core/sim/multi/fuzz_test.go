@@ -9,8 +9,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/mqini"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // What was given to a command is among its flags and operands, whole.
@@ -109,7 +109,7 @@ func FuzzRun(f *testing.F) {
 		}
 	}
 	now := time.Date(2026, 3, 10, 22, 0, 0, 0, time.UTC)
-	h, err := Create(Options{Disk: crashdisk.New(), Now: func() time.Time { now = now.Add(time.Millisecond); return now }, NoSync: true}, Settings{})
+	h, err := Create(Options{Disk: crashtest.New(), Now: func() time.Time { now = now.Add(time.Millisecond); return now }, NoSync: true}, Settings{})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -13,13 +13,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/level"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/multi/quota"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Options are what a host runs with.
 type Options struct {
 	// Disk holds every file of the host, by names relative to Root.
-	Disk disk.FS
+	Disk fsys.FS
 	// Root is the real folder that the disk stands for. Empty: files have the
 	// names that they have on a machine of its own, and no owners.
 	Root string
@@ -64,7 +64,7 @@ type Host struct {
 
 // Modes are those of the product's files and folders: of mqm and its group, and
 // of nobody else. What is made in a folder is of its group.
-var Modes = disk.Modes{File: 0o660, Folder: fs.ModeSetgid | 0o770}
+var Modes = fsys.Modes{File: 0o660, Folder: fs.ModeSetgid | 0o770}
 
 // ErrTaken says that a queue manager elsewhere has the name.
 var ErrTaken = errors.New("the name is that of a queue manager elsewhere")
@@ -151,7 +151,7 @@ func newHost(o Options, s hostState) *Host {
 
 // fileSystem gives a disk the host's limit. What only the simulator has takes
 // nothing of it, so that a host whose file system is full can be left.
-func (h *Host) fileSystem(d disk.FS) *quota.Disk {
+func (h *Host) fileSystem(d fsys.FS) *quota.Disk {
 	limited := quota.New(d, dataFolder, h.state.FileSystem)
 	limited.Except(qmgr.OwnFile)
 	return limited
@@ -200,9 +200,9 @@ func (h *Host) real(name string) string { return h.opts.Root + "/" + name }
 // write gives a file a new content as a whole.
 func (h *Host) write(name string, content []byte) error {
 	if h.opts.NoSync {
-		return disk.ReplaceNoSync(h.disk, name, content)
+		return fsys.ReplaceNoSync(h.disk, name, content)
 	}
-	return disk.Replace(h.disk, name, content)
+	return fsys.Replace(h.disk, name, content)
 }
 
 // Create makes a queue manager, as crtmqm does: what its log is not said to be

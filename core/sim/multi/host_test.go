@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 func read(t *testing.T, name string) string {
@@ -91,7 +91,7 @@ func TestMovedHost(t *testing.T) {
 		ini := filepath.Join(m.root, "var/mqm/mqs.ini")
 		before := read(t, ini)
 		look := m.options()
-		look.Disk = disk.ReadOnly(look.Disk)
+		look.Disk = fsys.ReadOnly(look.Disk)
 		h, err := Open(look)
 		m.must(err)
 		if len(h.Managers()) != 2 || h.Manager("QM2").LogPath() != m.root+"/logs/QM2/active/" || read(t, ini) != before {
@@ -217,7 +217,7 @@ func TestReadOnlyHost(t *testing.T) {
 	m.well("crtmqm", "-lf", "64", "QM2")
 	before := tree(t, m.root)
 	look := m.options()
-	look.Disk = disk.ReadOnly(look.Disk)
+	look.Disk = fsys.ReadOnly(look.Disk)
 	h, err := Open(look)
 	m.must(err)
 	for argv, stdin := range map[string]string{

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // hostFile holds what the simulator must know of a host and mqs.ini has not.
@@ -42,7 +42,7 @@ func parseHost(content []byte) (hostState, error) {
 }
 
 func (h *Host) readState() error {
-	content, err := disk.ReadAll(h.disk, hostFile)
+	content, err := fsys.ReadAll(h.disk, hostFile)
 	if err == nil {
 		h.state, err = parseHost(content)
 	}

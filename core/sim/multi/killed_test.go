@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 var errKilled = errors.New("the process was killed")
 
 // dying is a disk whose process dies after so many changes.
 type dying struct {
-	disk.FS
+	fsys.FS
 	left *int
 }
 
@@ -23,16 +23,16 @@ func (d dying) change() error {
 	return nil
 }
 
-func (d dying) Create(name string) (disk.File, error) {
+func (d dying) Create(name string) (fsys.File, error) {
 	if err := d.change(); err != nil {
 		return nil, err
 	}
 	return d.file(d.FS.Create(name))
 }
 
-func (d dying) OpenWrite(name string) (disk.File, error) { return d.file(d.FS.OpenWrite(name)) }
+func (d dying) OpenWrite(name string) (fsys.File, error) { return d.file(d.FS.OpenWrite(name)) }
 
-func (d dying) file(f disk.File, err error) (disk.File, error) {
+func (d dying) file(f fsys.File, err error) (fsys.File, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (d dying) unless(do func() error) error {
 }
 
 type dyingFile struct {
-	disk.File
+	fsys.File
 	disk dying
 }
 

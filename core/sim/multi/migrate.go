@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 var migrateCommands = map[string]command{
@@ -53,7 +53,7 @@ func migmqlog(c *call) int {
 		return badLogLocation
 	}
 	ini := path.Join(m.DataDir(), "qm.ini")
-	content, err := disk.ReadAll(c.disk, ini)
+	content, err := fsys.ReadAll(c.disk, ini)
 	if err == nil {
 		said := then
 		if !c.level.AtLeast(9, 0, 2) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // migrateTo is the flag of migmqlog for a kind of log.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // errElsewhere says that a path does not lead into the folder of the host.
@@ -34,7 +34,7 @@ func (h *Host) moved() error {
 		_ = h.rebased(path.Join(p.folder, "qm.ini"), files) // opening the queue manager tells it
 	}
 	h.disk = before
-	if err := h.writeMoved(files); !errors.Is(err, disk.ErrReadOnly) {
+	if err := h.writeMoved(files); !errors.Is(err, fsys.ErrReadOnly) {
 		return err
 	}
 	// One who only looks sees them as they will be.
@@ -44,7 +44,7 @@ func (h *Host) moved() error {
 
 // rebased adds a file as it has to be, if it has to change.
 func (h *Host) rebased(name string, files map[string][]byte) error {
-	content, err := disk.ReadAll(h.disk, name)
+	content, err := fsys.ReadAll(h.disk, name)
 	if err != nil {
 		return fmt.Errorf("reading %s: %w", h.real(name), err)
 	}
@@ -101,12 +101,12 @@ func rebase(content []byte, from, to string) []byte {
 
 // overlaid is a disk on which some files have another content for readers.
 type overlaid struct {
-	disk.FS
+	fsys.FS
 	files map[string][]byte
 }
 
 // Open opens a file for reading.
-func (o overlaid) Open(name string) (disk.File, error) {
+func (o overlaid) Open(name string) (fsys.File, error) {
 	f, err := o.FS.Open(name)
 	content, ok := o.files[path.Clean(name)]
 	if err != nil || !ok {
@@ -117,7 +117,7 @@ func (o overlaid) Open(name string) (disk.File, error) {
 
 // shownFile is a file that is read as something else.
 type shownFile struct {
-	disk.File
+	fsys.File
 	content []byte
 }
 

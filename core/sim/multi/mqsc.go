@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 var mqscCommands = map[string]command{
@@ -46,7 +46,7 @@ func runScript(c *call) int {
 	if c.flags.has("f") {
 		file, err := c.name(c.flags.value("f"))
 		if err == nil {
-			script, err = disk.ReadAll(c.disk, file)
+			script, err = fsys.ReadAll(c.disk, file)
 		}
 		if err != nil {
 			fmt.Fprintln(&c.err, err)
@@ -93,7 +93,7 @@ func dumpLog(c *call) int {
 	if code != done {
 		return code
 	}
-	log, err := extents.Open(disk.ReadOnly(c.disk), folder, settings)
+	log, err := extents.Open(fsys.ReadOnly(c.disk), folder, settings)
 	if err != nil {
 		fmt.Fprintln(&c.err, err)
 		return c.undumped(logNotAvailable, "AMQ7017")

@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/logsize"
-	"github.com/mqhk/mqhk/core/mqini"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // firstIni gives mqs.ini of an installation without queue managers. The
@@ -47,7 +47,7 @@ type machineIni struct {
 }
 
 func (h *Host) readIni() (machineIni, error) {
-	content, err := disk.ReadAll(h.disk, mqsIni)
+	content, err := fsys.ReadAll(h.disk, mqsIni)
 	if err != nil {
 		return machineIni{}, fmt.Errorf("reading %s: %w", h.real(mqsIni), err)
 	}

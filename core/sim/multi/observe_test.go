@@ -12,8 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
@@ -22,33 +23,33 @@ import (
 // as they are.
 type asked struct{ *machine }
 
-func (a asked) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (a asked) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
-		return observe.Answer{}, nil
+		return mq.Answer{}, nil
 	}
 	body, err := a.answer(ctx, q)
 	if errors.Is(err, fs.ErrNotExist) {
-		return observe.Answer{}, &observe.NotAnswered{Question: q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
 	if err != nil {
-		return observe.Answer{}, &observe.Failed{Question: q, Body: []byte(err.Error())}
+		return mq.Answer{}, &mq.Failed{Question: q, Body: []byte(err.Error())}
 	}
-	return observe.Answer{Body: body, At: a.now}, nil
+	return mq.Answer{Body: body, At: a.now}, nil
 }
 
-func (a asked) answer(_ context.Context, q observe.Question) ([]byte, error) {
+func (a asked) answer(_ context.Context, q mq.Question) ([]byte, error) {
 	argv, stdin := []string{"runmqsc", q.QueueManager}, q.Text+"\nend\n"
 	switch q.Language {
-	case observe.MQSC:
-	case observe.CTL:
-		words, err := observe.ControlWords(q.Text)
+	case mq.MQSC:
+	case mq.CTL:
+		words, err := classify.ControlWords(q.Text)
 		if err != nil {
 			return nil, err
 		}
 		argv, stdin = words, ""
-	case observe.File:
+	case mq.File:
 		return os.ReadFile(strings.Replace(q.Text, "/var/mqm/mqs.ini", a.root+"/var/mqm/mqs.ini", 1))
-	case observe.LogDir:
+	case mq.LogDir:
 		return listing(q.Text)
 	default:
 		return nil, fs.ErrNotExist
@@ -84,7 +85,7 @@ func TestReadExtents(t *testing.T) {
 		m.put("Q", numbered(0, 100)...)
 		m.well("rcdmqimg", "-m", "QM1", "-t", "all", "*")
 		m.put("Q", numbered(100, 150)...)
-		facts, err := multi.ReadExtents(t.Context(), asked{m}, observe.Target{Name: "QM1", Platform: observe.Multiplatforms, Zone: "Europe/Berlin"})
+		facts, err := multi.ReadExtents(t.Context(), asked{m}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
 		m.must(err)
 		restart, media := m.marks()
 		log := facts.Log
@@ -101,12 +102,12 @@ func TestReadExtents(t *testing.T) {
 			t.Errorf("%s: %d segments", flag, len(facts.Inventory.Segments))
 		}
 		m.well("endmqm", "-i", "QM1")
-		if facts, err = multi.ReadExtents(t.Context(), asked{m}, observe.Target{Name: "QM1", Platform: observe.Multiplatforms, Zone: "Europe/Berlin"}); err != nil || facts.Log.Host != multi.HostEnded {
+		if facts, err = multi.ReadExtents(t.Context(), asked{m}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"}); err != nil || facts.Log.Host != multi.HostEnded {
 			t.Errorf("ended: %v, %v", facts.Log.Host, err)
 		}
 	}
 	circular := ready(t, extents.Circular)
-	facts, err := multi.ReadExtents(t.Context(), asked{circular}, observe.Target{Name: "QM1", Platform: observe.Multiplatforms, Zone: "Europe/Berlin"})
+	facts, err := multi.ReadExtents(t.Context(), asked{circular}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
 	if err != nil || facts.Log.Type != multi.Circular || len(facts.Inventory.Segments) != 0 {
 		t.Errorf("%+v, %v", facts.Log, err)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // pruning is a linear queue manager whose administrator removes extents by hand

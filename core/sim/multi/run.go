@@ -12,7 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Result is what a control command came to.
@@ -185,7 +185,7 @@ func (c *call) explained(err error) (code int, known bool) {
 	case errors.Is(err, qmgr.ErrAccess):
 		fmt.Fprintln(&c.err, err) // which file it is
 		return c.refuse(notAuthorised, "AMQ7077", amqerr.Inserts{}), true
-	case errors.Is(err, disk.ErrReadOnly):
+	case errors.Is(err, fsys.ErrReadOnly):
 		fmt.Fprintln(&c.err, err)
 		return c.refuse(notAuthorised, "AMQ7077", amqerr.Inserts{}), true
 	case isFull(err):

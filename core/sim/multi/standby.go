@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // backupFile says that a queue manager is a backup of another one, or was
@@ -26,7 +26,7 @@ const (
 
 // backupState gives what the file says; empty: it is an ordinary one.
 func (h *Host) backupState(m *qmgr.Manager) (string, error) {
-	content, err := disk.ReadAll(h.disk, path.Join(m.DataDir(), backupFile))
+	content, err := fsys.ReadAll(h.disk, path.Join(m.DataDir(), backupFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
@@ -89,7 +89,7 @@ func (c *call) activate(m *qmgr.Manager, state string) int {
 // replay reads the log from its head to its end, as a start would, and counts
 // the records.
 func (c *call) replay(m *qmgr.Manager, set extents.Settings) (records int64, err error) {
-	log, err := extents.Open(disk.ReadOnly(c.disk), m.LogDir(), set)
+	log, err := extents.Open(fsys.ReadOnly(c.disk), m.LogDir(), set)
 	if err != nil {
 		return 0, err
 	}

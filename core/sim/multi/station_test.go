@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/errlog"
+	"github.com/mqhk/mqhk/core/format/errlog"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // machine is a host on real files that lives between commands as that of an
@@ -41,7 +41,7 @@ func newMachine(t *testing.T, set Settings) *machine {
 }
 
 func (m *machine) options() Options {
-	return Options{Disk: disk.NoSync(disk.At(m.root)), Root: m.root, Now: m.tick, NoSync: true}
+	return Options{Disk: fsys.NoSync(fsys.At(m.root)), Root: m.root, Now: m.tick, NoSync: true}
 }
 
 // tick is the clock: a millisecond a look.

@@ -10,13 +10,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // platform is the smallest that a queue manager can have: a clock, and numbered
 // segments of one size.
 type platform struct {
-	disk *crashdisk.Disk
+	disk *crashtest.Disk
 	now  time.Time
 	list []wal.Segment
 }
@@ -114,7 +114,7 @@ func Example() {
 		}
 	}
 	monday := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
-	p := &platform{disk: crashdisk.New(), now: monday}
+	p := &platform{disk: crashtest.New(), now: monday}
 	opts := engine.Options{Disk: p.disk, Folder: "qmgr"}
 	e, err := engine.Create(ctx, p, opts, wal.ID{1, 2, 3})
 	check(err)

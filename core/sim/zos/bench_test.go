@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 func (r *rig) logBytes(members ...string) (n int64) {
@@ -110,7 +110,7 @@ func BenchmarkRecoverEightStructures(b *testing.B) {
 
 // segmentList is a minimal [engine.Owner].
 type segmentList struct {
-	disk     disk.FS
+	disk     fsys.FS
 	size     int64
 	segments []wal.Segment
 }
@@ -141,7 +141,7 @@ func BenchmarkMergeAgainstRestart(b *testing.B) {
 	r := newRig(b, spec)
 	r.fill(total, "Q")
 
-	owner := &segmentList{disk: disk.NoSync(disk.At(b.TempDir())), size: segment}
+	owner := &segmentList{disk: fsys.NoSync(fsys.At(b.TempDir())), size: segment}
 	opts := engine.Options{Disk: owner.disk, Folder: "qm"}
 	e, err := engine.Create(b.Context(), owner, opts, wal.ID{1})
 	r.check(err)
@@ -155,7 +155,7 @@ func BenchmarkMergeAgainstRestart(b *testing.B) {
 	r.check(e.Crash())
 	names, err := owner.disk.List("qm")
 	r.check(err)
-	control, err := disk.ReadAll(owner.disk, "qm/control")
+	control, err := fsys.ReadAll(owner.disk, "qm/control")
 	r.check(err)
 
 	var merges, restarts, ratios []float64
@@ -172,7 +172,7 @@ func BenchmarkMergeAgainstRestart(b *testing.B) {
 			merges, restarts, ratios = append(merges, merge/1e6), append(restarts, restart/1e6), append(ratios, merge/restart)
 
 			// Undo the restart's checkpoint.
-			r.check(errors.Join(e.Crash(), disk.Replace(owner.disk, "qm/control", control)))
+			r.check(errors.Join(e.Crash(), fsys.Replace(owner.disk, "qm/control", control)))
 			now, err := owner.disk.List("qm")
 			r.check(err)
 			for _, name := range now {

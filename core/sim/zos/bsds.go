@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 const maxCheckpoints = 100
@@ -87,7 +87,7 @@ func (l *memberLog) saveBSDS() error {
 	l.bsds.LRSN = l.group.LRSN
 	content, err := json.Marshal(&l.bsds)
 	for c := 1; c <= bsds.Copies && err == nil; c++ {
-		err = disk.Replace(l.group.disk, onDASD(l.bsdsName(c)), content)
+		err = fsys.Replace(l.group.disk, onDASD(l.bsdsName(c)), content)
 	}
 	return err
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 )
 
 const (

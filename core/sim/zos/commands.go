@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
@@ -150,10 +150,10 @@ func TestQueriesCannotChangeTheGroup(t *testing.T) {
 	r := newRig(t, smallSpec())
 	r.ok("QM01", "ARCHIVE LOG")
 	archive := r.file("MQ.QM01.ARC1.*.A0000001")
-	for language, text := range map[observe.Language]string{
-		observe.MQSC: "RESET CFSTRUCT(APP1) ACTION(FAIL)", observe.IDCAMS: "DELETE " + archive[strings.Index(archive, "MQ.QM01"):],
+	for language, text := range map[mq.Language]string{
+		mq.MQSC: "RESET CFSTRUCT(APP1) ACTION(FAIL)", mq.IDCAMS: "DELETE " + archive[strings.Index(archive, "MQ.QM01"):],
 	} {
-		if _, err := r.Ask(t.Context(), observe.Question{Language: language, QueueManager: "QM01", Text: text}); err == nil {
+		if _, err := r.Ask(t.Context(), mq.Question{Language: language, QueueManager: "QM01", Text: text}); err == nil {
 			t.Errorf("%s was accepted as a query", text)
 		}
 	}
@@ -166,20 +166,20 @@ func TestDeleteAndMigrate(t *testing.T) {
 	spec.Retention = 1
 	r := newRig(t, spec)
 	r.put("QM01", 100, 4000)
-	submit := func(language observe.Language, text string, want string) {
+	submit := func(language mq.Language, text string, want string) {
 		t.Helper()
-		answer, err := r.Submit(observe.Question{Language: language, QueueManager: "QM01", Text: text})
+		answer, err := r.Submit(mq.Question{Language: language, QueueManager: "QM01", Text: text})
 		r.check(err)
 		r.contains(string(answer.Body), want)
 	}
 	const copy1, copy2 = "'MQ.QM01.ARC1.D2026005.T0600000.A0000001'", "'MQ.QM01.ARC2.D2026005.T0600000.A0000001'"
-	submit(observe.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "RETURN CODE IS 84") // not expired
+	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "RETURN CODE IS 84") // not expired
 	r.advance(24 * 60)
-	submit(observe.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "IDC0550I")
-	submit(observe.IDCAMS, "DELETE "+copy1, "IDC3012I")
-	submit(observe.IDCAMS, "DELETE '../config.json'", "NOT DELETED")
-	submit(observe.TSO, "HMIGRATE "+copy2+" WAIT", "ARC1000I")
-	submit(observe.TSO, "HMIGRATE "+copy1+" WAIT", "ARC1001I")
+	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "IDC0550I")
+	submit(mq.IDCAMS, "DELETE "+copy1, "IDC3012I")
+	submit(mq.IDCAMS, "DELETE '../config.json'", "NOT DELETED")
+	submit(mq.TSO, "HMIGRATE "+copy2+" WAIT", "ARC1000I")
+	submit(mq.TSO, "HMIGRATE "+copy1+" WAIT", "ARC1001I")
 	if _, err := os.Stat(r.dir + "/migrated/" + strings.Trim(copy2, "'")); err != nil {
 		t.Error(err)
 	}

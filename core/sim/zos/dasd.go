@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 func onDASD(dataSet string) string { return dasdDir + "/" + dataSet }
 
 // openDataSet opens a data set for reading, even if it has been migrated.
-func openDataSet(d disk.FS, dataSet string) (wal.Source, error) {
+func openDataSet(d fsys.FS, dataSet string) (wal.Source, error) {
 	f, err := d.Open(onDASD(dataSet))
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.Open(migratedDir + "/" + dataSet)
@@ -28,7 +28,7 @@ func openDataSet(d disk.FS, dataSet string) (wal.Source, error) {
 
 // allocate replaces a data set with a sparse file of size bytes that starts with
 // content. The caller syncs the directory.
-func allocate(d disk.FS, dataSet string, content []byte, size int64) error {
+func allocate(d fsys.FS, dataSet string, content []byte, size int64) error {
 	if err := removeIfExists(d, onDASD(dataSet)); err != nil {
 		return err
 	}
@@ -42,18 +42,18 @@ func allocate(d disk.FS, dataSet string, content []byte, size int64) error {
 
 // dualDisk implements dual logging: it repeats each write to an active log of
 // copy 1 on the matching data set of copy 2.
-type dualDisk struct{ disk.FS }
+type dualDisk struct{ fsys.FS }
 
 func secondCopy(name string) string { return strings.Replace(name, ".LOGCOPY1.", ".LOGCOPY2.", 1) }
 
-func (d dualDisk) Create(name string) (disk.File, error)    { return openBoth(d.FS.Create, name) }
-func (d dualDisk) OpenWrite(name string) (disk.File, error) { return openBoth(d.FS.OpenWrite, name) }
+func (d dualDisk) Create(name string) (fsys.File, error)    { return openBoth(d.FS.Create, name) }
+func (d dualDisk) OpenWrite(name string) (fsys.File, error) { return openBoth(d.FS.OpenWrite, name) }
 
 func (d dualDisk) Remove(name string) error {
 	return errors.Join(removeIfExists(d.FS, name), removeIfExists(d.FS, secondCopy(name)))
 }
 
-func openBoth(open func(string) (disk.File, error), name string) (disk.File, error) {
+func openBoth(open func(string) (fsys.File, error), name string) (fsys.File, error) {
 	first, err := open(name)
 	if err != nil {
 		return nil, err
@@ -67,8 +67,8 @@ func openBoth(open func(string) (disk.File, error), name string) (disk.File, err
 
 // dualFile reads copy 1 and writes both copies.
 type dualFile struct {
-	disk.File
-	second disk.File
+	fsys.File
+	second fsys.File
 }
 
 func (f dualFile) WriteAt(p []byte, offset int64) (int, error) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/idcams"
+	"github.com/mqhk/mqhk/core/format/idcams"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	facts "github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 const (
@@ -31,7 +31,7 @@ var ErrSuspended = errors.New("the group is open for queries only")
 
 // Options are the environment of a group.
 type Options struct {
-	Disk disk.FS
+	Disk fsys.FS
 	Now  func() time.Time // in the local time zone; must not go backwards
 }
 
@@ -40,7 +40,7 @@ type Options struct {
 type Group struct {
 	mu sync.Mutex
 	state
-	disk disk.FS
+	disk fsys.FS
 	now  func() time.Time
 
 	resumed     bool
@@ -290,7 +290,7 @@ func (g *Group) save() error {
 	if err != nil {
 		return err
 	}
-	return disk.Replace(g.disk, configFile, content)
+	return fsys.Replace(g.disk, configFile, content)
 }
 
 // member returns the named queue manager, or nil.
@@ -345,16 +345,16 @@ func (g *Group) nextLRSN() uint64 {
 var errChecksum = errors.New("checksum mismatch")
 
 // writeGob replaces a file with the gob encoding of value and its CRC-32.
-func writeGob(d disk.FS, name string, value any) error {
+func writeGob(d fsys.FS, name string, value any) error {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(value); err != nil {
 		return fmt.Errorf("encoding %s: %w", name, err)
 	}
-	return disk.Replace(d, name, binary.LittleEndian.AppendUint32(b.Bytes(), crc32.ChecksumIEEE(b.Bytes())))
+	return fsys.Replace(d, name, binary.LittleEndian.AppendUint32(b.Bytes(), crc32.ChecksumIEEE(b.Bytes())))
 }
 
-func readGob(d disk.FS, name string, value any) error {
-	content, err := disk.ReadAll(d, name)
+func readGob(d fsys.FS, name string, value any) error {
+	content, err := fsys.ReadAll(d, name)
 	if err != nil {
 		return err
 	}
@@ -365,8 +365,8 @@ func readGob(d disk.FS, name string, value any) error {
 	return gob.NewDecoder(bytes.NewReader(content[:n])).Decode(value)
 }
 
-func readJSON(d disk.FS, name string, value any) error {
-	content, err := disk.ReadAll(d, name)
+func readJSON(d fsys.FS, name string, value any) error {
+	content, err := fsys.ReadAll(d, name)
 	if err != nil {
 		return err
 	}
@@ -376,7 +376,7 @@ func readJSON(d disk.FS, name string, value any) error {
 	return nil
 }
 
-func removeIfExists(d disk.FS, name string) error {
+func removeIfExists(d fsys.FS, name string) error {
 	if err := d.Remove(name); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

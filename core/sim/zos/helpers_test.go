@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	facts "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // rig is a group in a temporary directory, with queue Q on APP1.
@@ -41,7 +41,7 @@ func newRig(tb testing.TB, spec Spec) *rig {
 }
 
 func (r *rig) options() Options {
-	return Options{Disk: disk.NoSync(disk.At(r.dir)), Now: func() time.Time { return r.clock }}
+	return Options{Disk: fsys.NoSync(fsys.At(r.dir)), Now: func() time.Time { return r.clock }}
 }
 
 func (r *rig) check(err error) {
@@ -102,7 +102,7 @@ func (r *rig) contains(got string, want ...string) {
 
 func (r *rig) syslogHas(member string, want ...string) {
 	r.t.Helper()
-	answer, err := r.Ask(r.t.Context(), observe.Question{Language: observe.Syslog, QueueManager: member})
+	answer, err := r.Ask(r.t.Context(), mq.Question{Language: mq.Syslog, QueueManager: member})
 	r.check(err)
 	r.contains(string(answer.Body), want...)
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // The same histories with archive logs deleted by the archive plugin are in

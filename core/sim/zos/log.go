@@ -9,9 +9,9 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/mqhk/mqhk/core/bsds"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // ErrLogFull is returned while every active log waits for offload. IBM MQ would
@@ -141,15 +141,15 @@ func (l *memberLog) findTail(dataSet string) (wal.Tail, error) {
 	}
 }
 
-func syncCopy(d disk.FS, from, to string) error {
-	content, err := disk.ReadAll(d, onDASD(from))
+func syncCopy(d fsys.FS, from, to string) error {
+	content, err := fsys.ReadAll(d, onDASD(from))
 	if err != nil {
 		return err
 	}
-	if other, err := disk.ReadAll(d, onDASD(to)); err == nil && bytes.Equal(content, other) {
+	if other, err := fsys.ReadAll(d, onDASD(to)); err == nil && bytes.Equal(content, other) {
 		return nil
 	}
-	return disk.Replace(d, onDASD(to), content)
+	return fsys.Replace(d, onDASD(to), content)
 }
 
 func (l *memberLog) close() error {
@@ -298,9 +298,9 @@ func (l *memberLog) offload() error {
 		if l.bsds.Active[index].reusable() {
 			continue
 		}
-		content, err := disk.ReadAll(l.group.disk, onDASD(l.activeName(1, index)))
+		content, err := fsys.ReadAll(l.group.disk, onDASD(l.activeName(1, index)))
 		if err != nil {
-			content, err = disk.ReadAll(l.group.disk, onDASD(l.activeName(2, index)))
+			content, err = fsys.ReadAll(l.group.disk, onDASD(l.activeName(2, index)))
 		}
 		if err != nil {
 			l.issue("CSQJ128E", "LOG OFFLOAD TASK FAILED FOR ACTIVE LOG %s", l.activeName(1, index))

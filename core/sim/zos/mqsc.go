@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
@@ -58,7 +58,7 @@ func (g *Group) Console(name, text string) (Result, error) { return g.mqsc(name,
 func (g *Group) mqsc(name, text string, console bool) (Result, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	cmd, parseErr := observe.ParseMQSC(text)
+	cmd, parseErr := classify.ParseMQSC(text)
 	m := g.member(name)
 	if m == nil && name == g.Spec.Name {
 		m = g.anyMember()

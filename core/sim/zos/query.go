@@ -5,73 +5,74 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 	facts "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
 
 // Target returns the group or stand-alone queue manager as a target of tasks.
-func (g *Group) Target() observe.Target {
-	t := observe.Target{Name: g.Spec.Name, Platform: observe.ZOS, Zone: g.now().Location().String()}
+func (g *Group) Target() mq.Target {
+	t := mq.Target{Name: g.Spec.Name, Platform: mq.ZOS, Zone: g.now().Location().String()}
 	if g.Spec.IsGroup() {
 		t.Group, t.Members, t.Backup = true, g.Spec.QueueManagers(), g.Spec.BackupMember
 	}
 	return t
 }
 
-// Ask implements [observe.Asker] for MQSC DISPLAY commands, LISTCAT, CSQJU004,
+// Ask implements [mq.Asker] for MQSC DISPLAY commands, LISTCAT, CSQJU004,
 // SYSLOG and CSQ.ADMIN_B_STRBACKUP. It changes nothing. An inactive member does
 // not answer MQSC, but its BSDS and SYSLOG can be read.
-func (g *Group) Ask(ctx context.Context, q observe.Question) (observe.Answer, error) {
+func (g *Group) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if err := ctx.Err(); err != nil {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
-	if q.Language != observe.MQSC {
+	if q.Language != mq.MQSC {
 		return g.answer(g.utility(q))
 	}
-	if cmd, err := observe.ParseMQSC(q.Text); err != nil || cmd.Verb != "DISPLAY" {
-		return observe.Answer{}, &observe.Refused{Question: q, Why: "it is not a DISPLAY command"}
+	if cmd, err := classify.ParseMQSC(q.Text); err != nil || cmd.Verb != "DISPLAY" {
+		return mq.Answer{}, &mq.Refused{Question: q, Why: "it is not a DISPLAY command"}
 	}
 	result, err := g.mqsc(q.QueueManager, q.Text, false)
 	if errors.Is(err, engine.ErrStopped) {
-		err = &observe.NotAnswered{Question: q}
+		err = &mq.NotAnswered{Question: q}
 	}
 	return g.answer(result.Lines, err)
 }
 
-func (g *Group) utility(q observe.Question) ([]string, error) {
+func (g *Group) utility(q mq.Question) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	m, text := g.member(q.QueueManager), normalize(q.Text)
 	switch {
-	case q.Language == observe.IDCAMS && strings.HasPrefix(text, "LISTC"):
+	case q.Language == mq.IDCAMS && strings.HasPrefix(text, "LISTC"):
 		catalog, err := g.catalog()
 		return output.Listcat(catalog, q.Text, g.now()), err
-	case q.Language == observe.Job && text == "CSQJU004" && m != nil:
+	case q.Language == mq.Job && text == "CSQJU004" && m != nil:
 		if m.log.bsdsErr != nil {
-			return nil, &observe.Failed{Question: q, Body: []byte("CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + m.log.bsdsErr.Error())}
+			return nil, &mq.Failed{Question: q, Body: []byte("CSQJ201I CSQJU004 UTILITY PROCESSING WAS UNSUCCESSFUL: " + m.log.bsdsErr.Error())}
 		}
 		return []string{strings.TrimSuffix(m.log.logMap().String(), "\n")}, nil
-	case q.Language == observe.Syslog && m != nil:
+	case q.Language == mq.Syslog && m != nil:
 		events := make([]facts.Event, len(m.Syslog))
 		for i, msg := range m.Syslog {
 			events[i] = facts.Event{At: g.wallClock(msg.At), ID: msg.ID, Text: msg.Text}
 		}
 		return output.Syslog(events), nil
-	case q.Language == observe.DB2 && text == facts.BackupTable && g.Spec.IsGroup():
+	case q.Language == mq.DB2 && text == facts.BackupTable && g.Spec.IsGroup():
 		return g.backupTable(q)
 	}
-	return nil, &observe.NotAnswered{Question: q}
+	return nil, &mq.NotAnswered{Question: q}
 }
 
-func (g *Group) backupTable(q observe.Question) ([]string, error) {
+func (g *Group) backupTable(q mq.Question) ([]string, error) {
 	reachable := false
 	for _, m := range g.Members {
 		reachable = reachable || !m.DB2Down
 	}
 	if !reachable {
-		return nil, &observe.Failed{Question: q, Body: []byte("DSNE110E DB2P NOT VALID SUBSYSTEM ID, COMMAND TERMINATED")}
+		return nil, &mq.Failed{Question: q, Body: []byte("DSNE110E DB2P NOT VALID SUBSYSTEM ID, COMMAND TERMINATED")}
 	}
 	var rows []facts.BackupRow
 	for _, s := range g.sortedStructures() {
@@ -85,8 +86,8 @@ func (g *Group) backupTable(q observe.Question) ([]string, error) {
 // Submit sends an MQSC command to the command server, or runs IDCAMS DELETE or
 // TSO HMIGRATE. A rejected command is not an error: the response says so, as on
 // z/OS. The error wraps [engine.ErrStopped] if no member could receive the command.
-func (g *Group) Submit(q observe.Question) (observe.Answer, error) {
-	if q.Language == observe.MQSC {
+func (g *Group) Submit(q mq.Question) (mq.Answer, error) {
+	if q.Language == mq.MQSC {
 		result, err := g.mqsc(q.QueueManager, q.Text, false)
 		return g.answer(result.Lines, err)
 	}
@@ -94,18 +95,18 @@ func (g *Group) Submit(q observe.Question) (observe.Answer, error) {
 	defer g.mu.Unlock()
 	switch {
 	case !g.resumed:
-		return observe.Answer{}, ErrSuspended
-	case q.Language == observe.IDCAMS:
+		return mq.Answer{}, ErrSuspended
+	case q.Language == mq.IDCAMS:
 		return g.answer(g.deleteDataSet(normalize(q.Text)))
-	case q.Language == observe.TSO:
+	case q.Language == mq.TSO:
 		return g.answer(g.migrateDataSet(normalize(q.Text)))
 	}
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
-func (g *Group) answer(lines []string, err error) (observe.Answer, error) {
+func (g *Group) answer(lines []string, err error) (mq.Answer, error) {
 	if err != nil {
-		return observe.Answer{}, err
+		return mq.Answer{}, err
 	}
-	return observe.Answer{Body: []byte(strings.Join(lines, "\n") + "\n"), At: g.now()}, nil
+	return mq.Answer{Body: []byte(strings.Join(lines, "\n") + "\n"), At: g.now()}, nil
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // controlBlocks are the header and the space map at the start of a data set.
@@ -43,7 +43,7 @@ type smds struct {
 	usedBlocks int
 	lowestFree int // no lower block is free
 	messages   int
-	file       disk.File
+	file       fsys.File
 	dirty      bool
 }
 

@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	facts "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
@@ -270,8 +270,8 @@ func (d *smds) connection(m *member) facts.DataSetConnection {
 }
 
 // wallClock returns t in the group's time zone.
-func (g *Group) wallClock(t time.Time) observe.Stamp {
-	return observe.LocalStamp(t.In(g.now().Location()))
+func (g *Group) wallClock(t time.Time) mq.Stamp {
+	return mq.LocalStamp(t.In(g.now().Location()))
 }
 
 func numberOf(n int) facts.Number { return facts.Of(int64(n)) }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -55,7 +55,7 @@ func decodeAction(t *tableReader, a *Action) plugins.Action {
 		QueueManager: t.text(a.GetQueueManager()),
 		Kind:         plugins.Kind(t.text(a.GetKind())),
 		Command: plugins.Command{
-			Language:     observe.Language(t.text(a.GetCommandLanguage())),
+			Language:     mq.Language(t.text(a.GetCommandLanguage())),
 			QueueManager: t.text(a.GetCommandQueueManager()),
 			Text:         t.text(a.GetCommandText()),
 		},

@@ -3,7 +3,7 @@ package wire
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -36,8 +36,8 @@ func DecodeDescription(d *DescribeReply) (plugins.Description, error) {
 		Name:      d.GetName(),
 		Version:   d.GetVersion(),
 		Doc:       d.GetDoc(),
-		Platforms: words[observe.Platform](d.GetPlatforms()),
-		Languages: words[observe.Language](d.GetLanguages()),
+		Platforms: words[mq.Platform](d.GetPlatforms()),
+		Languages: words[mq.Language](d.GetLanguages()),
 		Actions:   words[plugins.Kind](d.GetActions()),
 		Schema:    schema,
 	}, nil

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Error is an error that travelled. Its text is that of the error on the
 // other side; what it wraps has the type it had there, as far as that is one
-// of those that [observe.Asker] names, or one of the context's.
+// of those that [mq.Asker] names, or one of the context's.
 type Error struct {
 	Text  string
 	Panic bool  // the code on the other side panicked
@@ -21,15 +21,15 @@ func (e *Error) Error() string { return e.Text }
 
 func (e *Error) Unwrap() error { return e.Cause }
 
-// EncodeError writes an error. Of the body of an observe.Failed it takes
+// EncodeError writes an error. Of the body of an mq.Failed it takes
 // [PartSize] bytes at most.
 func EncodeError(err error) *Failure {
 	failure := &Failure{Text: err.Error()}
 	var (
-		notAnswered *observe.NotAnswered
-		refused     *observe.Refused
-		failed      *observe.Failed
-		timedOut    *observe.TimedOut
+		notAnswered *mq.NotAnswered
+		refused     *mq.Refused
+		failed      *mq.Failed
+		timedOut    *mq.TimedOut
 		travelled   *Error
 	)
 	switch {
@@ -72,13 +72,13 @@ func decodeCause(f *Failure, body []byte) error {
 	question := DecodeQuestion(f.GetQuestion())
 	switch f.GetKind() {
 	case Failure_KIND_NOT_ANSWERED:
-		return &observe.NotAnswered{Question: question}
+		return &mq.NotAnswered{Question: question}
 	case Failure_KIND_REFUSED:
-		return &observe.Refused{Question: question, Why: f.GetWhy()}
+		return &mq.Refused{Question: question, Why: f.GetWhy()}
 	case Failure_KIND_FAILED:
-		return &observe.Failed{Question: question, Body: body}
+		return &mq.Failed{Question: question, Body: body}
 	case Failure_KIND_TIMED_OUT:
-		return &observe.TimedOut{Question: question, After: time.Duration(f.GetAfterNanos())}
+		return &mq.TimedOut{Question: question, After: time.Duration(f.GetAfterNanos())}
 	case Failure_KIND_CANCELLED:
 		return context.Canceled
 	case Failure_KIND_DEADLINE:
@@ -91,7 +91,7 @@ func decodeCause(f *Failure, body []byte) error {
 // failedBody gives what the system said, when err says that it said
 // something.
 func failedBody(err error) []byte {
-	var failed *observe.Failed
+	var failed *mq.Failed
 	if errors.As(err, &failed) {
 		return failed.Body
 	}

@@ -1,19 +1,19 @@
 package wire
 
 import (
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // EncodeQuestion writes a question.
-func EncodeQuestion(id uint64, q observe.Question) *Question {
+func EncodeQuestion(id uint64, q mq.Question) *Question {
 	return &Question{Id: id, Language: string(q.Language), QueueManager: q.QueueManager, Scope: q.Scope, Text: q.Text}
 }
 
 // DecodeQuestion reads what [EncodeQuestion] wrote; nil is the zero question.
-func DecodeQuestion(q *Question) observe.Question {
-	return observe.Question{
-		Language: observe.Language(q.GetLanguage()), QueueManager: q.GetQueueManager(),
+func DecodeQuestion(q *Question) mq.Question {
+	return mq.Question{
+		Language: mq.Language(q.GetLanguage()), QueueManager: q.GetQueueManager(),
 		Scope: q.GetScope(), Text: q.GetText(),
 	}
 }
@@ -25,12 +25,12 @@ func EncodeCommand(c plugins.Command) *Command {
 
 // DecodeCommand reads what [EncodeCommand] wrote.
 func DecodeCommand(c *Command) plugins.Command {
-	return plugins.Command{Language: observe.Language(c.GetLanguage()), QueueManager: c.GetQueueManager(), Text: c.GetText()}
+	return plugins.Command{Language: mq.Language(c.GetLanguage()), QueueManager: c.GetQueueManager(), Text: c.GetText()}
 }
 
 // EncodeAnswer writes what came back for a question, error or not, in
 // messages whose bodies have at most [PartSize] bytes.
-func EncodeAnswer(id uint64, answer observe.Answer, err error) []*FromHost {
+func EncodeAnswer(id uint64, answer mq.Answer, err error) []*FromHost {
 	body := answer.Body
 	var failure *Failure
 	if err != nil {
@@ -51,9 +51,9 @@ func EncodeAnswer(id uint64, answer observe.Answer, err error) []*FromHost {
 }
 
 // DecodeAnswer reads the last part of an answer; body is that of all parts.
-func DecodeAnswer(last *Answer, body []byte) (observe.Answer, error) {
+func DecodeAnswer(last *Answer, body []byte) (mq.Answer, error) {
 	if last.GetFailure() != nil {
-		return observe.Answer{}, DecodeError(last.GetFailure(), body)
+		return mq.Answer{}, DecodeError(last.GetFailure(), body)
 	}
-	return observe.Answer{Body: body, At: DecodeTime(last.GetAt())}, nil
+	return mq.Answer{Body: body, At: DecodeTime(last.GetAt())}, nil
 }

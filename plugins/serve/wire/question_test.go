@@ -11,13 +11,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 func TestQuestionAndCommandTravel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		question := anything[observe.Question]().Draw(t, "question")
+		question := anything[mq.Question]().Draw(t, "question")
 		if diff := cmp.Diff(question, DecodeQuestion(over(t, EncodeQuestion(7, question)))); diff != "" {
 			t.Fatal(diff)
 		}
@@ -29,7 +29,7 @@ func TestQuestionAndCommandTravel(t *testing.T) {
 }
 
 // answerOver sends an answer through its parts.
-func answerOver(t *testing.T, answer observe.Answer, err error) (observe.Answer, error) {
+func answerOver(t *testing.T, answer mq.Answer, err error) (mq.Answer, error) {
 	t.Helper()
 	var body []byte
 	parts := EncodeAnswer(7, answer, err)
@@ -44,13 +44,13 @@ func answerOver(t *testing.T, answer observe.Answer, err error) (observe.Answer,
 		}
 	}
 	t.Fatal("no last part")
-	return observe.Answer{}, nil
+	return mq.Answer{}, nil
 }
 
 func TestAnswerTravels(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 5, time.FixedZone("", 7200))
 	for _, size := range []int{0, 1, PartSize - 1, PartSize, PartSize + 1, 5 * PartSize} {
-		want := observe.Answer{Body: bytes.Repeat([]byte{0x81}, size), At: at}
+		want := mq.Answer{Body: bytes.Repeat([]byte{0x81}, size), At: at}
 		got, err := answerOver(t, want, nil)
 		if err != nil || !bytes.Equal(want.Body, got.Body) || !cmp.Equal(want.At, got.At, same) {
 			t.Errorf("%d bytes: came back as %d bytes, %s, %v", size, len(got.Body), got.At, err)
@@ -59,21 +59,21 @@ func TestAnswerTravels(t *testing.T) {
 }
 
 func TestErrorsTravel(t *testing.T) {
-	question := observe.Question{Language: observe.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"}
+	question := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"}
 	long := bytes.Repeat([]byte("AMQ8118E: no such queue manager.\n"), 3*PartSize/32)
 	for _, want := range []error{
-		&observe.NotAnswered{Question: question},
-		&observe.Refused{Question: question, Why: "a release"},
-		&observe.Failed{Question: question, Body: long},
-		&observe.TimedOut{Question: question, After: time.Second},
+		&mq.NotAnswered{Question: question},
+		&mq.Refused{Question: question, Why: "a release"},
+		&mq.Failed{Question: question, Body: long},
+		&mq.TimedOut{Question: question, After: time.Second},
 		context.Canceled,
 		context.DeadlineExceeded,
 	} {
-		if _, got := answerOver(t, observe.Answer{}, want); !cmp.Equal(want, got, cmp.Comparer(errors.Is)) && !cmp.Equal(want, got, cmp.Comparer(bytes.Equal)) {
+		if _, got := answerOver(t, mq.Answer{}, want); !cmp.Equal(want, got, cmp.Comparer(errors.Is)) && !cmp.Equal(want, got, cmp.Comparer(bytes.Equal)) {
 			t.Errorf("%T: got %#v", want, got)
 		}
 		wrapped := fmt.Errorf("looking at QM1: %w", want)
-		_, got := answerOver(t, observe.Answer{}, wrapped)
+		_, got := answerOver(t, mq.Answer{}, wrapped)
 		if got.Error() != wrapped.Error() || !cmp.Equal(errors.Unwrap(got), want, cmp.Comparer(errors.Is)) && !cmp.Equal(errors.Unwrap(got), want, cmp.Comparer(bytes.Equal)) {
 			t.Errorf("wrapped %T: got %#v", want, got)
 		}
@@ -81,7 +81,7 @@ func TestErrorsTravel(t *testing.T) {
 }
 
 func TestOtherErrorKeepsItsText(t *testing.T) {
-	_, got := answerOver(t, observe.Answer{}, errors.New("disk on fire"))
+	_, got := answerOver(t, mq.Answer{}, errors.New("disk on fire"))
 	var travelled *Error
 	if !errors.As(got, &travelled) || travelled.Text != "disk on fire" || travelled.Cause != nil || travelled.Panic {
 		t.Errorf("got %#v", got)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -53,8 +53,8 @@ func DecodeRequest(s schema.Schema, r *Request) (plugins.Request, error) {
 		Run:   r.GetRun(),
 		Task:  r.GetTask(),
 		Round: round,
-		Target: observe.Target{
-			Name: t.GetName(), Platform: observe.Platform(t.GetPlatform()), Group: t.GetGroup(),
+		Target: mq.Target{
+			Name: t.GetName(), Platform: mq.Platform(t.GetPlatform()), Group: t.GetGroup(),
 			Members: t.GetMembers(), Library: t.GetLibrary(), Zone: t.GetZone(),
 			Backup: t.GetBackup(),
 		},

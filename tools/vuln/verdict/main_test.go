@@ -17,7 +17,7 @@ const (
 		{"module":"github.com/mqhk/mqhk","package":"github.com/mqhk/mqhk/plugins/serve","function":"Serve","position":{"filename":"plugins/serve/serve.go","line":40}}]}}`
 	library = `{"finding":{"osv":"GO-2026-6809","fixed_version":"v1.26.10","trace":[
 		{"module":"stdlib","version":"v1.26.8","package":"crypto/x509","function":"Verify","receiver":"*Certificate"},
-		{"module":"github.com/mqhk/mqhk","package":"github.com/mqhk/mqhk/agent/host","function":"dial","receiver":"process"}]}}`
+		{"module":"github.com/mqhk/mqhk","package":"github.com/mqhk/mqhk/agent/pluginhost","function":"dial","receiver":"process"}]}}`
 	unmended = `{"finding":{"osv":"GO-2026-6809","trace":[
 		{"module":"stdlib","version":"v1.26.8","package":"crypto/x509","function":"Verify"},
 		{"module":"github.com/mqhk/mqhk","package":"m","function":"f"}]}}`
@@ -38,7 +38,7 @@ func TestJudge(t *testing.T) {
 				"vulnerabilities reached: 1 (1 to mend here, 0"},
 		{"the standard library", []string{config, osvGo, library}, false,
 			"note GO-2026-6809: Distrust compromised intermediates\n     stdlib v1.26.8: mended in v1.26.10\n" +
-				"     reached from github.com/mqhk/mqhk/agent/host.process.dial\n"},
+				"     reached from github.com/mqhk/mqhk/agent/pluginhost.process.dial\n"},
 		{"both", []string{config, osvGo, osvGRPC, library, grpc}, true, "vulnerabilities reached: 2 (1 to mend here, 1"},
 		{"the standard library, never mended", []string{config, osvGo, unmended}, true, "no version mends it"},
 	}

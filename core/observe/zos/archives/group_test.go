@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -120,7 +120,7 @@ func pageSets(member string, id, k int) zos.Note {
 func usual() *zos.Group {
 	now := began.Add(12*rangeTime + rangeTime/2)
 	return &zos.Group{
-		Name: "QSG1", Observed: now, Now: observe.LocalStamp(now),
+		Name: "QSG1", Observed: now, Now: mq.LocalStamp(now),
 		Members:    []zos.Member{member("QMA1", 12), member("QMBK", 12)},
 		Structures: []zos.Structure{structure("APPL1", "QMBK", 10)},
 		Notes:      []zos.Note{pageSets("QMA1", 1, 8), pageSets("QMBK", 2, 8)},

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/mqhk/mqhk/core/bsds"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
 )

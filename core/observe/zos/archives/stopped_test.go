@@ -3,8 +3,8 @@ package archives_test
 import (
 	"testing"
 
-	"github.com/mqhk/mqhk/core/bsds"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
@@ -48,7 +48,7 @@ func idleGroup() *zos.Group {
 	g := &zos.Group{Observed: at(71), Members: []zos.Member{{Name: "QMBK", BSDS: p}}}
 	g.Members[0].Usage.Structures = zos.LRSNNeed{From: lrsnAt(50), Printed: true}
 	for name, hour := range map[string]float64{"OLD": 50, "NEW": 70} {
-		start, stamp := rba(0x1000+uint64(hour)), observe.LocalStamp(at(hour))
+		start, stamp := rba(0x1000+uint64(hour)), mq.LocalStamp(at(hour))
 		backup := zos.Backup{Known: true, Status: zos.Active, QueueManager: "QMBK", Start: start, End: start, EndedAt: stamp}
 		g.Structures = append(g.Structures, zos.Structure{Name: name, Backup: backup})
 		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: "CSQE120I", At: stamp, Structure: name, Values: map[string]string{"RBA": start.String()}})

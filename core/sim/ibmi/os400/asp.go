@@ -9,13 +9,13 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // asp is the system ASP: all files below the root, and how many bytes they may
 // have together.
 type asp struct {
-	disk disk.FS
+	disk fsys.FS
 
 	mu       sync.Mutex
 	capacity int64 // 0: without a limit
@@ -25,7 +25,7 @@ type asp struct {
 	exempt   int // how many do something that no limit may stop
 }
 
-func newASP(d disk.FS, capacity int64) *asp {
+func newASP(d fsys.FS, capacity int64) *asp {
 	return &asp{disk: d, capacity: capacity, folders: map[string]bool{".": true}}
 }
 

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 func TestFullASP(t *testing.T) {
@@ -71,7 +71,7 @@ func TestStorageIsCounted(t *testing.T) {
 	b.must(f.Truncate(200))
 	b.must(f.Truncate(250))
 	b.must(f.Close())
-	b.must(disk.Replace(d, "a/d", make([]byte, 77)))
+	b.must(fsys.Replace(d, "a/d", make([]byte, 77)))
 	b.must(d.Rename("a/d", "a/c"))
 	b.must(d.Remove("a/c"))
 	if err := d.Remove("a/none"); err == nil {

@@ -3,7 +3,7 @@ package os400
 import (
 	"path"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // aspDisk is the disk as programs see it: what does not fit in the ASP is an
@@ -15,16 +15,16 @@ type aspDisk struct {
 	reserve bool
 }
 
-func (d aspDisk) Create(name string) (disk.File, error) {
+func (d aspDisk) Create(name string) (fsys.File, error) {
 	d.know(path.Dir(name))
 	return d.file(name, d.disk.Create)
 }
 
-func (d aspDisk) Open(name string) (disk.File, error) { return d.disk.Open(name) }
+func (d aspDisk) Open(name string) (fsys.File, error) { return d.disk.Open(name) }
 
-func (d aspDisk) OpenWrite(name string) (disk.File, error) { return d.file(name, d.disk.OpenWrite) }
+func (d aspDisk) OpenWrite(name string) (fsys.File, error) { return d.file(name, d.disk.OpenWrite) }
 
-func (d aspDisk) file(name string, open func(string) (disk.File, error)) (disk.File, error) {
+func (d aspDisk) file(name string, open func(string) (fsys.File, error)) (fsys.File, error) {
 	f, err := open(name)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (d aspDisk) SyncDir(dir string) error { return d.disk.SyncDir(dir) }
 
 // aspFile is an open file whose growth is counted.
 type aspFile struct {
-	disk.File
+	fsys.File
 	disk aspDisk
 	name string
 }

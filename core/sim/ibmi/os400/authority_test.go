@@ -7,8 +7,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 func TestParseAuthority(t *testing.T) {
@@ -101,7 +101,7 @@ func FuzzAccessList(f *testing.F) {
 // What was granted is there when the system is opened again, on receivers and
 // on everything else; a system on which nothing was granted has no file of it.
 func TestGrantsAreKept(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	opts := Options{Disk: d, Now: func() time.Time { return time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC) }}
 	s, err := Create(opts, Settings{Name: "PAY1"})
 	if err != nil {
@@ -153,12 +153,12 @@ func TestSecurityThatMakesNoSense(t *testing.T) {
 		`{"Format":2}`, `{"Format":1,"Profiles":{"A":{"Name":"B"}}}`, `{"Format":1,"Profiles":{"A":{"Name":"A","Special":["*GOD"]}}}`,
 		`{"Format":1,"Granted":{"QSYS/X *LIB":"A=*GOD"}}`, `[]`, `{`,
 	} {
-		d := crashdisk.New()
+		d := crashtest.New()
 		opts := Options{Disk: d, Now: time.Now}
 		if _, err := Create(opts, Settings{Name: "PAY1"}); err != nil {
 			t.Fatal(err)
 		}
-		if err := disk.Replace(d, securityName, []byte(content)); err != nil {
+		if err := fsys.Replace(d, securityName, []byte(content)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := Open(opts); err == nil || !strings.Contains(err.Error(), securityName) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // life is a history of which every step may be the last.
@@ -105,7 +105,7 @@ func newLife(t *testing.T, saved bool, n int) *life {
 	l.must(l.sys.CreateSaveFile(savf))
 	l.must(l.sys.CreateSaveFile(ID{"QGPL", "FREED"}))
 	l.start()
-	l.disk.Fault(func(crashdisk.Op) error {
+	l.disk.Fault(func(crashtest.Op) error {
 		if n--; n < 0 {
 			return errPower
 		}
@@ -181,10 +181,10 @@ func (l *life) survive(n int) {
 // A crash in Create leaves nothing, or a system.
 func TestCrashInCreate(t *testing.T) {
 	for n := 0; ; n++ {
-		d := crashdisk.New()
+		d := crashtest.New()
 		opts := Options{Disk: d, Now: time.Now}
 		left := n
-		d.Fault(func(crashdisk.Op) error {
+		d.Fault(func(crashtest.Op) error {
 			if left--; left < 0 {
 				return errPower
 			}
@@ -209,8 +209,8 @@ func TestOneFailure(t *testing.T) {
 	for n := 0; ; n++ {
 		l := newLife(t, false, 0)
 		left, failed := n, false
-		l.disk.Fault(func(op crashdisk.Op) error {
-			if left--; left == -1 && (op.Kind == crashdisk.Create || op.Kind == crashdisk.Rename || op.Kind == crashdisk.Remove) {
+		l.disk.Fault(func(op crashtest.Op) error {
+			if left--; left == -1 && (op.Kind == crashtest.Create || op.Kind == crashtest.Rename || op.Kind == crashtest.Remove) {
 				failed = true
 				return errPower
 			}

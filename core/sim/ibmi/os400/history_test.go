@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/mqhk/mqhk/core/wal/disk"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // sound says which rule of the directory is broken.
@@ -139,7 +140,7 @@ func TestAnyHistory(t *testing.T) {
 
 // A queue manager writes, others look, save, delete and send meanwhile.
 func TestAtTheSameTime(t *testing.T) {
-	sys, err := Create(Options{Disk: disk.At(t.TempDir()), Now: time.Now, NoSync: true}, Settings{Name: "SYS1", Capacity: 1 << 30})
+	sys, err := Create(Options{Disk: fsys.At(t.TempDir()), Now: time.Now, NoSync: true}, Settings{Name: "SYS1", Capacity: 1 << 30})
 	b := &bench{t: t, sys: sys}
 	b.must(err)
 	b.must(sys.CreateLibrary(library))

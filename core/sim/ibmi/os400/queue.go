@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // operator is the queue that inquiries of batch jobs go to (reference,
@@ -22,7 +22,7 @@ const (
 
 // queues are the message queues that were used so far.
 type queues struct {
-	disk disk.FS
+	disk fsys.FS
 
 	mu    sync.Mutex
 	used  map[ID]*queue
@@ -36,7 +36,7 @@ type queue struct {
 	size int64 // of the file
 }
 
-func newQueues(d disk.FS) *queues {
+func newQueues(d fsys.FS) *queues {
 	return &queues{disk: d, used: map[ID]*queue{}}
 }
 
@@ -62,7 +62,7 @@ func (q *queues) load(id ID) (*queue, error) {
 	if id.check() != nil {
 		return nil, missing(id, "MSGQ")
 	}
-	b, err := disk.ReadAll(q.disk, queueFile(id))
+	b, err := fsys.ReadAll(q.disk, queueFile(id))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, missing(id, "MSGQ")
@@ -151,7 +151,7 @@ func (q *queues) rewrite(id ID, messages []Message, last uint64) error {
 		b.Write(text)
 	}
 	delete(q.used, id)
-	if err := disk.Replace(q.disk, queueFile(id), b.Bytes()); err != nil {
+	if err := fsys.Replace(q.disk, queueFile(id), b.Bytes()); err != nil {
 		return err
 	}
 	q.used[id] = &queue{contents: contents{messages: messages, last: last, whole: true}, size: int64(b.Len())}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 var qmqmmsg = ID{library, "QMQMMSG"}
@@ -85,9 +85,9 @@ func TestTornMessage(t *testing.T) {
 	for keep := int64(0); ; keep += 7 {
 		b := queueBench(t)
 		b.send("one")
-		b.disk.Fault(func(op crashdisk.Op) error {
-			if op.Kind == crashdisk.Sync {
-				return crashdisk.ErrNotDone
+		b.disk.Fault(func(op crashtest.Op) error {
+			if op.Kind == crashtest.Sync {
+				return crashtest.ErrNotDone
 			}
 			return nil
 		})

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // A save file is QSYS.LIB/LIBRARY.LIB/NAME.SAVF. An empty one has no bytes.
@@ -239,7 +239,7 @@ func savedOrder(a, b *receiver) int {
 }
 
 // copyTo writes what a reader has at an offset of a file.
-func copyTo(f disk.File, off int64, from io.Reader) error {
+func copyTo(f fsys.File, off int64, from io.Reader) error {
 	_, err := io.CopyBuffer(io.NewOffsetWriter(f, off), onlyReader{from}, make([]byte, 1<<20))
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // securityName is the file that holds who is who and may do what. It is there
@@ -105,9 +105,9 @@ func noSecurity() *security {
 
 // openSecurity reads security.json. A system without one has the profiles of
 // the beginning alone.
-func openSecurity(d disk.FS) (*security, error) {
+func openSecurity(d fsys.FS) (*security, error) {
 	sec := noSecurity()
-	content, err := disk.ReadAll(d, securityName)
+	content, err := fsys.ReadAll(d, securityName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return sec, nil
 	}
@@ -135,7 +135,7 @@ func (s *System) secure(do func(*security) error) error {
 	if err != nil {
 		return err
 	}
-	if err := disk.Replace(s.reserve(), securityName, append(content, '\n')); err != nil {
+	if err := fsys.Replace(s.reserve(), securityName, append(content, '\n')); err != nil {
 		return err
 	}
 	s.security.Store(next)

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // PutSpace creates or replaces a user space, durably. It is the file
@@ -22,7 +22,7 @@ func (s *System) Space(id ID) ([]byte, error) {
 	if id.check() != nil {
 		return nil, missing(id, "USRSPC")
 	}
-	content, err := disk.ReadAll(s.opts.Disk, fileOf(id, "USRSPC"))
+	content, err := fsys.ReadAll(s.opts.Disk, fileOf(id, "USRSPC"))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, missing(id, "USRSPC")

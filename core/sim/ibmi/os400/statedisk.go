@@ -8,7 +8,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // What the system knows stands in two files. The first holds all of it as it
@@ -26,7 +26,7 @@ const (
 
 // stateDisk is the state on the disk. It is for one goroutine.
 type stateDisk struct {
-	disk disk.FS
+	disk fsys.FS
 
 	base   int64  // bytes of system.json
 	size   int64  // bytes of the changes that are in system.changes
@@ -45,7 +45,7 @@ type stateDisk struct {
 // createState makes the file of the changes, durably, for a system that has
 // none yet; the state is written next. So system.json is never without it:
 // where it is missing, somebody took it, and with it the newest changes.
-func createState(d disk.FS, first *state) (*stateDisk, error) {
+func createState(d fsys.FS, first *state) (*stateDisk, error) {
 	f, err := d.Create(changesName)
 	if err == nil {
 		err = f.Close()
@@ -64,8 +64,8 @@ func createState(d disk.FS, first *state) (*stateDisk, error) {
 
 // readState reads the state and does not write. What would break a rule of the
 // system later is an error now.
-func readState(d disk.FS) (*state, *stateDisk, error) {
-	content, err := disk.ReadAll(d, stateName)
+func readState(d fsys.FS) (*state, *stateDisk, error) {
+	content, err := fsys.ReadAll(d, stateName)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -75,7 +75,7 @@ func readState(d disk.FS) (*state, *stateDisk, error) {
 	}
 	sd := &stateDisk{disk: d, base: int64(len(content))}
 	sum := crc32.Checksum(content, castagnoli)
-	changes, err := disk.ReadAll(d, changesName)
+	changes, err := fsys.ReadAll(d, changesName)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -165,7 +165,7 @@ func (sd *stateDisk) writeAll() error {
 	if err != nil {
 		return err
 	}
-	if err := disk.Replace(sd.disk, stateName, content); err != nil {
+	if err := fsys.Replace(sd.disk, stateName, content); err != nil {
 		return err
 	}
 	sd.base, sd.size, sd.sum = int64(len(content)), 0, crc32.Checksum(content, castagnoli)

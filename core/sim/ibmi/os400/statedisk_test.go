@@ -16,19 +16,19 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // A deletion that nobody has forced is undone by a crash, whole, or not at
 // all; one that was forced never is. What goes, goes oldest first.
 func TestCrashAmongDeletions(t *testing.T) {
-	ways := map[string]func(*crashdisk.Disk, int){
-		"killed":    func(d *crashdisk.Disk, _ int) { d.Kill() },
-		"crashed":   func(d *crashdisk.Disk, _ int) { d.Crash() },
-		"torn":      func(d *crashdisk.Disk, n int) { d.CrashAfter(int64(n*37) % (d.Unsynced() + 1)) },
-		"scattered": func(d *crashdisk.Disk, n int) { d.CrashScattered(rand.New(rand.NewPCG(3, uint64(n)))) },
+	ways := map[string]func(*crashtest.Disk, int){
+		"killed":    func(d *crashtest.Disk, _ int) { d.Kill() },
+		"crashed":   func(d *crashtest.Disk, _ int) { d.Crash() },
+		"torn":      func(d *crashtest.Disk, n int) { d.CrashAfter(int64(n*37) % (d.Unsynced() + 1)) },
+		"scattered": func(d *crashtest.Disk, n int) { d.CrashScattered(rand.New(rand.NewPCG(3, uint64(n)))) },
 	}
 	for name, crash := range ways {
 		t.Run(name, func(t *testing.T) {
@@ -37,9 +37,9 @@ func TestCrashAmongDeletions(t *testing.T) {
 				b.fill(8)
 				b.stop()
 				left := n
-				b.disk.Fault(func(op crashdisk.Op) error {
+				b.disk.Fault(func(op crashtest.Op) error {
 					if left--; left < 0 {
-						return crashdisk.ErrPower
+						return crashtest.ErrPower
 					}
 					return nil
 				})
@@ -176,18 +176,18 @@ func TestWhatIsNoChange(t *testing.T) {
 
 func (b *bench) content(name string) []byte {
 	b.t.Helper()
-	content, err := disk.ReadAll(b.disk, name)
+	content, err := fsys.ReadAll(b.disk, name)
 	b.must(err)
 	return content
 }
 
 // A write that fails leaves nothing that a later crash could bring to light.
 func TestFailedWriteIsTakenBack(t *testing.T) {
-	for _, kind := range []crashdisk.Kind{crashdisk.Write, crashdisk.Sync, crashdisk.Open} {
+	for _, kind := range []crashtest.Kind{crashtest.Write, crashtest.Sync, crashtest.Open} {
 		t.Run(string(kind), func(t *testing.T) {
 			b := newBench(t, JournalSpec{}, Settings{})
 			b.must(b.sys.CreateReceiver(rcv("X1"), 64))
-			b.disk.Fault(func(op crashdisk.Op) error {
+			b.disk.Fault(func(op crashtest.Op) error {
 				if op.Kind == kind && op.Name == changesName {
 					return errPower
 				}
@@ -364,7 +364,7 @@ func FuzzChanges(f *testing.F) {
 // One of ten thousand receivers goes, as far as memory.
 func BenchmarkDeleteLater(b *testing.B) {
 	const n = 10_000
-	d := crashdisk.New()
+	d := crashtest.New()
 	sys, err := Create(Options{Disk: d, Now: time.Now}, Settings{Name: "SYS1"})
 	if err != nil {
 		b.Fatal(err)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"path"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Path gives the name on [System.Disk] of a stream file, or a folder, with an
@@ -24,7 +24,7 @@ func (s *System) WriteFile(name string, content []byte) error {
 // ReadFile gives the content of a stream file. One that is not there is an
 // error that wraps fs.ErrNotExist.
 func (s *System) ReadFile(name string) ([]byte, error) {
-	content, err := disk.ReadAll(s.opts.Disk, Path(name))
+	content, err := fsys.ReadAll(s.opts.Disk, Path(name))
 	if err != nil {
 		return nil, fmt.Errorf("reading %s: %w", name, err)
 	}
@@ -36,5 +36,5 @@ func (s *System) writeWhole(name string, content []byte) error {
 	if err := s.asp.room(name, int64(len(content))-s.asp.size(name)); err != nil {
 		return fmt.Errorf("replacing %s: %w", name, err)
 	}
-	return disk.Replace(s.reserve(), name, content)
+	return fsys.Replace(s.reserve(), name, content)
 }

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // System is an IBM i system. Its methods may be called from any goroutine.
@@ -47,7 +47,7 @@ func create(opts Options, set Settings) (*System, error) {
 	if set.Capacity < 0 {
 		return nil, fmt.Errorf("an ASP can't have %d bytes", set.Capacity)
 	}
-	if _, err := disk.ReadAll(opts.Disk, stateName); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := fsys.ReadAll(opts.Disk, stateName); !errors.Is(err, fs.ErrNotExist) {
 		if err == nil {
 			err = fmt.Errorf("there is one already: %w", fs.ErrExist)
 		}
@@ -89,7 +89,7 @@ func Open(opts Options) (*System, error) {
 
 func newSystem(opts Options, st *state) *System {
 	if opts.NoSync {
-		opts.Disk = disk.NoSync(opts.Disk)
+		opts.Disk = fsys.NoSync(opts.Disk)
 	}
 	s := &System{opts: opts, asp: newASP(opts.Disk, st.Settings.Capacity), logs: map[ID]*Log{}}
 	s.queues = newQueues(s.reserve())
@@ -104,11 +104,11 @@ func newSystem(opts Options, st *state) *System {
 func (s *System) state() *state { return s.current.Load() }
 
 // reserve is the disk for the system's own files.
-func (s *System) reserve() disk.FS { return aspDisk{s.asp, true} }
+func (s *System) reserve() fsys.FS { return aspDisk{s.asp, true} }
 
 // Disk gives the disk with the limit of the ASP: a write that needs more than
 // is free is an error that wraps syscall.ENOSPC, and writes nothing.
-func (s *System) Disk() disk.FS { return aspDisk{s.asp, false} }
+func (s *System) Disk() fsys.FS { return aspDisk{s.asp, false} }
 
 // Settings gives what the system was made with. The capacity is that of now.
 func (s *System) Settings() Settings { return s.state().Settings }

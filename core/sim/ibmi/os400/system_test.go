@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 var (
@@ -28,7 +29,7 @@ func rcv(name string) ID { return ID{library, name} }
 // bench is a system under test with its disk and its clock.
 type bench struct {
 	t    *testing.T
-	disk *crashdisk.Disk
+	disk *crashtest.Disk
 	now  time.Time
 	opts Options
 	sys  *System
@@ -37,7 +38,7 @@ type bench struct {
 
 func newBench(t *testing.T, spec JournalSpec, set Settings) *bench {
 	t.Helper()
-	b := &bench{t: t, disk: crashdisk.New(), now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	b := &bench{t: t, disk: crashtest.New(), now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 	b.opts = Options{Disk: b.disk, Now: func() time.Time {
 		b.now = b.now.Add(7 * time.Millisecond)
 		return b.now
@@ -343,16 +344,16 @@ func TestReadOnly(t *testing.T) {
 	b.fill(2)
 	b.stop()
 	opts := b.opts
-	opts.Disk = disk.ReadOnly(b.disk)
+	opts.Disk = fsys.ReadOnly(b.disk)
 	sys, err := Open(opts)
 	b.must(err)
 	if len(sys.Receivers(jrn)) != 3 {
 		t.Error("the directory can't be seen")
 	}
-	if err := sys.CreateLibrary("NEW"); !errors.Is(err, disk.ErrReadOnly) {
+	if err := sys.CreateLibrary("NEW"); !errors.Is(err, fsys.ErrReadOnly) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := sys.Send(operator, Message{}); !errors.Is(err, disk.ErrReadOnly) {
+	if _, err := sys.Send(operator, Message{}); !errors.Is(err, fsys.ErrReadOnly) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // ID names an object in a library.
@@ -18,7 +18,7 @@ func (id ID) String() string { return id.Library + "/" + id.Name }
 type Options struct {
 	// Disk holds the files of the system, from its root. One that refuses
 	// writes makes a system that can only be looked at.
-	Disk disk.FS
+	Disk fsys.FS
 	// Now gives the system's time in its time zone. It may go back.
 	Now func() time.Time
 	// NoSync leaves syncs out, for rehearsals.

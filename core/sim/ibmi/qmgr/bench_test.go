@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // A busy application: units of work of ten persistent messages of 500 bytes,
@@ -14,7 +14,7 @@ import (
 func BenchmarkUnits(b *testing.B) {
 	ctx := b.Context()
 	c := &clock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Create(os400.Options{Disk: disk.At(b.TempDir()), Now: c.read}, os400.Settings{Name: "PAY1"})
+	sys, err := os400.Create(os400.Options{Disk: fsys.At(b.TempDir()), Now: c.read}, os400.Settings{Name: "PAY1"})
 	var m *Manager
 	if err == nil {
 		m, err = Create(ctx, sys, Spec{Name: "TEST"})

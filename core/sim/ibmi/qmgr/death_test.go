@@ -8,8 +8,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 var errDead = errors.New("the system is down")
@@ -17,7 +17,7 @@ var errDead = errors.New("the system is down")
 // mortal lets the disk do so many operations and then none.
 func (s *station) mortal(operations int) (used func() int) {
 	n := 0
-	s.disk.Fault(func(crashdisk.Op) error {
+	s.disk.Fault(func(crashtest.Op) error {
 		if n++; n > operations {
 			return errDead
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // A queue manager is created, started, used, and its recovery points are
@@ -17,7 +17,7 @@ func Example() {
 	ctx := context.Background()
 	now := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	sys, err := os400.Create(os400.Options{
-		Disk: crashdisk.New(),
+		Disk: crashtest.New(),
 		Now:  func() time.Time { return now },
 	}, os400.Settings{Name: "PAY1"})
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 const marker = "no other file has this"
@@ -22,7 +22,7 @@ func onFolder(t *testing.T, root string, suspend bool) {
 	t.Helper()
 	ctx := t.Context()
 	c := &clock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Create(os400.Options{Disk: disk.At(root), Now: c.read}, os400.Settings{Name: "PAY1"})
+	sys, err := os400.Create(os400.Options{Disk: fsys.At(root), Now: c.read}, os400.Settings{Name: "PAY1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func TestAnyOtherFileDeleted(t *testing.T) {
 // restartIn starts the queue manager of a folder and counts the messages.
 func restartIn(t *testing.T, root string) (int, error) {
 	c := &clock{now: time.Date(2026, 5, 29, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Open(os400.Options{Disk: disk.At(root), Now: c.read})
+	sys, err := os400.Open(os400.Options{Disk: fsys.At(root), Now: c.read})
 	if err != nil {
 		return 0, err
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // tester is what *testing.T and *rapid.T have in common.
@@ -45,12 +45,12 @@ func (c *clock) advance(d time.Duration) {
 
 // traced is a disk that remembers which receivers were opened for reading.
 type traced struct {
-	disk.FS
+	fsys.FS
 	mu     sync.Mutex
 	opened []string
 }
 
-func (d *traced) Open(name string) (disk.File, error) {
+func (d *traced) Open(name string) (fsys.File, error) {
 	d.mu.Lock()
 	if base, ok := strings.CutSuffix(path.Base(name), ".JRNRCV"); ok && !slices.Contains(d.opened, base) {
 		d.opened = append(d.opened, base)
@@ -65,7 +65,7 @@ func (d *traced) forget() { d.mu.Lock(); d.opened = nil; d.mu.Unlock() }
 type station struct {
 	t      tester
 	testT  *testing.T
-	disk   *crashdisk.Disk
+	disk   *crashtest.Disk
 	traced *traced
 	clock  *clock
 	sys    *os400.System
@@ -75,7 +75,7 @@ type station struct {
 // newStation gives a queue manager that runs, with queues A and B.
 func newStation(t tester, testT *testing.T, spec Spec) *station {
 	t.Helper()
-	d := crashdisk.New()
+	d := crashtest.New()
 	s := &station{t: t, testT: testT, disk: d, traced: &traced{FS: d}}
 	s.clock = &clock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("CEST", 7200))}
 	var err error

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // outside is everything that a person sees of a queue manager.
@@ -152,8 +152,8 @@ func TestChangeWhileSuspended(t *testing.T) {
 func TestFailedDisk(t *testing.T) {
 	s := station1(t)
 	s.put("A", text("1"))
-	s.disk.Fault(func(op crashdisk.Op) error {
-		if op.Kind == crashdisk.Sync && strings.HasSuffix(op.Name, ".JRNRCV") {
+	s.disk.Fault(func(op crashtest.Op) error {
+		if op.Kind == crashtest.Sync && strings.HasSuffix(op.Name, ".JRNRCV") {
 			return syscall.EIO
 		}
 		return nil

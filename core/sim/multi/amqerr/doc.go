@@ -4,5 +4,5 @@
 //
 // A [Writer] writes in the layout of a release: that of 7.0, that of 7.5 with
 // host and queue manager, or that of 9.x with the time in UTC and the inserts.
-// Package core/errlog reads each of them.
+// Package core/format/errlog reads each of them.
 package amqerr

@@ -11,14 +11,14 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/errlog"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/core/format/errlog"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // marks reads all logs that are there as the reader of a run does.
-func marks(tb testing.TB, d disk.FS, endings ...string) errlog.Marks {
+func marks(tb testing.TB, d fsys.FS, endings ...string) errlog.Marks {
 	tb.Helper()
 	var files []errlog.File
 	for _, ending := range endings {
@@ -40,7 +40,7 @@ func TestRotation(t *testing.T) {
 	for name, s := range layouts {
 		t.Run(name, func(t *testing.T) {
 			s.Size = smallestSize
-			d := crashdisk.New()
+			d := crashtest.New()
 			w := open(t, d, s)
 			const pairs = 150
 			for i := range pairs {
@@ -109,15 +109,15 @@ func inOrder(tb testing.TB, log string, next int) int {
 // A queue manager of before 9.0.4 keeps 2 MB, one of today 32 MB; what is out of
 // range is refused.
 func TestSizes(t *testing.T) {
-	if w := open(t, disk.At(t.TempDir()), settings("7.5")); w.set.Size != 2<<20 {
+	if w := open(t, fsys.At(t.TempDir()), settings("7.5")); w.set.Size != 2<<20 {
 		t.Error(w.set.Size)
 	}
-	if w := open(t, disk.At(t.TempDir()), settings("9.4")); w.set.Size != 32<<20 {
+	if w := open(t, fsys.At(t.TempDir()), settings("9.4")); w.set.Size != 32<<20 {
 		t.Error(w.set.Size)
 	}
 	s := settings("9.4")
 	for _, s.Size = range []int64{1, 32767, 2147483649, -1} {
-		if _, err := Open(disk.At(t.TempDir()), folder, s); !errors.Is(err, ErrSize) {
+		if _, err := Open(fsys.At(t.TempDir()), folder, s); !errors.Is(err, ErrSize) {
 			t.Errorf("%d: %v", s.Size, err)
 		}
 	}
@@ -129,7 +129,7 @@ func TestTornByACrash(t *testing.T) {
 	for name, s := range layouts {
 		t.Run(name, func(t *testing.T) {
 			for cut := 1; cut < 400; cut += 7 {
-				d := crashdisk.New()
+				d := crashtest.New()
 				write(t, open(t, d, s), point("AMQ7467", "S0000001.LOG", at))
 				truncate(t, d, "AMQERR01.LOG", cut)
 				if s.JSON {
@@ -153,7 +153,7 @@ func TestTornByACrash(t *testing.T) {
 }
 
 // truncate cuts bytes off the end of a log, but never all of them.
-func truncate(tb testing.TB, d disk.FS, name string, cut int) {
+func truncate(tb testing.TB, d fsys.FS, name string, cut int) {
 	tb.Helper()
 	f, err := d.OpenWrite(folder + "/" + name)
 	if err != nil {
@@ -173,7 +173,7 @@ func truncate(tb testing.TB, d disk.FS, name string, cut int) {
 func TestCrashWhileRotating(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {
-		d := crashdisk.New()
+		d := crashtest.New()
 		s := json94()
 		s.Size, s.NoSync = smallestSize, false
 		for round := range 3 {
@@ -202,7 +202,7 @@ func TestCrashWhileRotating(t *testing.T) {
 		var files []errlog.File
 		for n := 1; n <= 3; n++ {
 			name := fmt.Sprintf("%s/AMQERR%02d.LOG", folder, n)
-			body, err := disk.ReadAll(d, name)
+			body, err := fsys.ReadAll(d, name)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -217,7 +217,7 @@ func TestCrashWhileRotating(t *testing.T) {
 
 // A log that somebody took away is made anew.
 func TestRemovedByHand(t *testing.T) {
-	d := disk.At(t.TempDir())
+	d := fsys.At(t.TempDir())
 	w := open(t, d, settings("9.4"))
 	write(t, w, point("AMQ7467", "S0000001.LOG", at))
 	if err := d.Remove(folder + "/AMQERR01.LOG"); err != nil {

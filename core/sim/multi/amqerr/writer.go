@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/multi/level"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // layout is how text records are written.
@@ -63,7 +63,7 @@ type Message struct {
 // no file open: one that somebody takes away is made anew. Its methods may be
 // called from any number of goroutines.
 type Writer struct {
-	disk   disk.FS
+	disk   fsys.FS
 	folder string
 	set    Settings
 
@@ -86,7 +86,7 @@ var ErrSize = errors.New("ErrorLogSize is from 32768 to 2147483648")
 // Open gives a writer of the error logs in a folder, which is made where it is
 // not there, and the three files of each kind with it. A record that a crash
 // left torn stays as it is: the next begins behind it (case 27).
-func Open(d disk.FS, folder string, s Settings) (*Writer, error) {
+func Open(d fsys.FS, folder string, s Settings) (*Writer, error) {
 	s, err := s.withDefaults()
 	if err != nil {
 		return nil, err
@@ -223,7 +223,7 @@ func (w *Writer) add(ending string, record []byte) (err error) {
 }
 
 // newest opens AMQERR01, and makes it where it is not there.
-func (w *Writer) newest(ending string) (disk.File, int64, error) {
+func (w *Writer) newest(ending string) (fsys.File, int64, error) {
 	name := w.name(1, ending)
 	f, err := w.disk.OpenWrite(name)
 	if errors.Is(err, fs.ErrNotExist) {

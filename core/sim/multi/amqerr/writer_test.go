@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/errlog"
+	"github.com/mqhk/mqhk/core/format/errlog"
 	"github.com/mqhk/mqhk/core/sim/multi/level"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 const folder = "var/mqm/qmgrs/QM1/errors"
@@ -30,7 +30,7 @@ func settings(release string) Settings {
 	}
 }
 
-func open(tb testing.TB, d disk.FS, s Settings) *Writer {
+func open(tb testing.TB, d fsys.FS, s Settings) *Writer {
 	tb.Helper()
 	w, err := Open(d, folder, s)
 	if err != nil {
@@ -46,9 +46,9 @@ func write(tb testing.TB, w *Writer, m Message) {
 	}
 }
 
-func content(tb testing.TB, d disk.FS, name string) string {
+func content(tb testing.TB, d fsys.FS, name string) string {
 	tb.Helper()
-	body, err := disk.ReadAll(d, folder+"/"+name)
+	body, err := fsys.ReadAll(d, folder+"/"+name)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func point(id, extent string, at time.Time) Message {
 
 // The layout of 9.1 (reference, Multiplatforms 2.2 item 34), byte for byte.
 func TestLayout91(t *testing.T) {
-	d := disk.At(t.TempDir())
+	d := fsys.At(t.TempDir())
 	w := open(t, d, settings("9.1.0.0"))
 	m := point("AMQ7467", "S0000112.LOG", at)
 	m.from, m.Process = origin{program: "amqzmuc0", line: 439}, 14223
@@ -122,7 +122,7 @@ func json94() Settings {
 func TestReadBack(t *testing.T) {
 	for name, s := range layouts {
 		t.Run(name, func(t *testing.T) {
-			d := crashdisk.New()
+			d := crashtest.New()
 			w := open(t, d, s)
 			var sent []Message
 			for i, row := range Table {
@@ -231,7 +231,7 @@ func TestControlCharacters(t *testing.T) {
 // A log that is of the system, and not of a queue manager, names none: such a
 // record is nobody's, but for one whose message has the name.
 func TestSystemLog(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	s := json94()
 	s.QueueManager, s.QMID = "", ""
 	w := open(t, d, s)

@@ -9,13 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // BenchmarkDump prints 256 MiB of log on a real disk to nowhere, without the
 // data of messages: units of work of 200 puts of 1000 bytes, each got again.
 func BenchmarkDump(b *testing.B) {
-	d := disk.At(b.TempDir())
+	d := fsys.At(b.TempDir())
 	l, err := extents.Create(d, folder, extents.Settings{Kind: extents.Linear, Primary: 40, Secondary: 40, FilePages: 4096})
 	if err != nil {
 		b.Fatal(err)

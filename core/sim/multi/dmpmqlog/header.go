@@ -1,6 +1,8 @@
 package dmpmqlog
 
-import "github.com/mqhk/mqhk/core/observe"
+import (
+	"github.com/mqhk/mqhk/core/mq"
+)
 
 // header prints the log file header (SEED 7.6).
 func (p *printer) header(log *Source, at place) {
@@ -17,7 +19,7 @@ func (p *printer) header(log *Source, at place) {
 	} else {
 		p.field("hflag1 . . . . . : ", "1\n  -> LOG RETAIN")
 	}
-	_, number, err := observe.ParseExtent(at.head)
+	_, number, err := mq.ParseExtent(at.head)
 	if err == nil {
 		p.numberField("HeadExtentID . . : ", uint64(number))
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr/ledger"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/xarm"
 )
 
 // The log of a queue manager that coordinated a global unit of work and ended:
@@ -23,7 +23,7 @@ func TestManagersLog(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d := crashdisk.New()
+	d := crashtest.New()
 	now := time.Date(2026, 7, 14, 22, 0, 0, 0, time.UTC)
 	m, err := qmgr.Create(ctx, qmgr.Site{Disk: d, Now: func() time.Time { now = now.Add(time.Millisecond); return now }}, qmgr.Spec{
 		Name:      "QM1",
@@ -34,7 +34,7 @@ func TestManagersLog(t *testing.T) {
 	_, err = m.Start(ctx)
 	must(err)
 	must(m.Define(ctx, "Q"))
-	bank, err := ledger.Open(d, "bank.json", "BANK")
+	bank, err := xarm.Open(d, "bank.json", "BANK")
 	must(err)
 	must(m.Connect(ctx, bank))
 	u, err := m.BeginGlobal(ctx, "PAY", "BANK")
@@ -44,7 +44,7 @@ func TestManagersLog(t *testing.T) {
 	must(bank.Add(u.XID(), "A", 10))
 	must(u.Commit(ctx))
 	must(m.End(ctx, qmgr.EndOptions{Immediate: true}))
-	l, err := extents.Open(disk.ReadOnly(d), m.LogDir(), m.LogSettings())
+	l, err := extents.Open(fsys.ReadOnly(d), m.LogDir(), m.LogSettings())
 	must(err)
 	restart, _ := l.Marks()
 	log := Source{Segments: l.Segments(), Open: l.Open, Head: restart}

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // costs are the log overhead of the seed's table.
@@ -40,7 +40,7 @@ func (o *owner) Checkpointed(m engine.Marks) {
 // rig is a queue manager with a log.
 type rig struct {
 	t    testing.TB
-	disk *crashdisk.Disk
+	disk *crashtest.Disk
 	own  *owner
 	e    *engine.Engine
 }
@@ -49,7 +49,7 @@ const folder = "var/mqm/log/QM1"
 
 func newRig(tb testing.TB, kind extents.Kind) *rig {
 	tb.Helper()
-	r := &rig{t: tb, disk: crashdisk.New()}
+	r := &rig{t: tb, disk: crashtest.New()}
 	l, err := extents.Create(r.disk, folder, extents.Settings{Kind: kind, Primary: 4, Secondary: 3, FilePages: 64})
 	r.must(err)
 	r.own = &owner{l, tb}

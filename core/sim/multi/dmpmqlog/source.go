@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/multi/logged"
 	"github.com/mqhk/mqhk/core/wal"
 )
@@ -136,7 +136,7 @@ func (s *Source) startOf(extent string) (wal.LSN, error) {
 	if s.Circular {
 		return 0, fmt.Errorf("%w: -n %s", ErrCircular, extent)
 	}
-	name := observe.ExtentName(int(number))
+	name := mq.ExtentName(int(number))
 	i := slices.IndexFunc(s.Segments, func(seg wal.Segment) bool { return path.Base(seg.Name) == name && seg.Start != 0 })
 	if i < 0 {
 		return 0, fmt.Errorf("%w: %s", ErrExtent, name)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Archived takes the word that an extent was archived: SET LOG ARCHIVED. Any
@@ -60,11 +60,11 @@ func (l *Log) named(name string) (int, error) {
 	if l.set.Management != Archive {
 		return 0, fmt.Errorf("%w: extents are archived only with management %s", ErrLogType, Archive)
 	}
-	kind, number, err := observe.ParseExtent(strings.TrimSpace(name))
+	kind, number, err := mq.ParseExtent(strings.TrimSpace(name))
 	switch {
 	case err != nil:
 		return 0, fmt.Errorf("%w: %w", ErrName, err)
-	case kind == observe.ReuseExtent:
+	case kind == mq.ReuseExtent:
 		return 0, ErrReuse
 	}
 	for i, e := range l.c.list {

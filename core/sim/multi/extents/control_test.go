@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 func TestControlFileSurvives(t *testing.T) {
@@ -63,11 +63,11 @@ func TestControlFileIsNotThere(t *testing.T) {
 	}
 }
 
-func put(r *rig, content []byte) { r.disk.(*crashdisk.Disk).Put(r.log.file.name, content) }
+func put(r *rig, content []byte) { r.disk.(*crashtest.Disk).Put(r.log.file.name, content) }
 
 func contents(t *testing.T, r *rig) []byte {
 	t.Helper()
-	b, err := r.disk.(*crashdisk.Disk).Contents(r.log.file.name)
+	b, err := r.disk.(*crashtest.Disk).Contents(r.log.file.name)
 	must(t, err)
 	return b
 }
@@ -88,9 +88,9 @@ func TestOneStateIsTorn(t *testing.T) {
 func TestOpenOnlyReads(t *testing.T) {
 	r := build(t, line(Automatic, 3, 2))
 	r.fill(t, 3)
-	d := r.disk.(*crashdisk.Disk)
-	d.Fault(func(op crashdisk.Op) error {
-		if op.Kind != crashdisk.Open && op.Kind != crashdisk.Read {
+	d := r.disk.(*crashtest.Disk)
+	d.Fault(func(op crashtest.Op) error {
+		if op.Kind != crashtest.Open && op.Kind != crashtest.Read {
 			t.Errorf("%s %s", op.Kind, op.Name)
 		}
 		return nil
@@ -108,7 +108,7 @@ func TestCreateOverALog(t *testing.T) {
 
 // What a failure leaves of a new log is taken away again.
 func TestCreateOnAFullDisk(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	d.Limit(20000)
 	if _, err := Create(d, dir, ring(3, 2)); err == nil {
 		t.Fatal("made on a disk that is full")
@@ -122,7 +122,7 @@ func TestSettingsThatCantBe(t *testing.T) {
 	for _, s := range []Settings{
 		{}, {Kind: "REPLICATED"}, {Kind: Linear, Management: "Some"}, {Kind: Circular, Primary: 1}, {Kind: Circular, Primary: 510, Secondary: 2},
 	} {
-		if _, err := Create(crashdisk.New(), dir, s); !errors.Is(err, ErrSettings) {
+		if _, err := Create(crashtest.New(), dir, s); !errors.Is(err, ErrSettings) {
 			t.Errorf("%+v: %v", s, err)
 		}
 	}
@@ -139,7 +139,7 @@ func TestSettingsThatCantBe(t *testing.T) {
 // Multiplatforms 1.4 item 19).
 func TestFileLength(t *testing.T) {
 	for pages, want := range map[int]int{64: 270336, 1024: 4202496} {
-		d := crashdisk.New()
+		d := crashtest.New()
 		_, err := Create(d, dir, Settings{Kind: Circular, Primary: 2, Secondary: 1, FilePages: pages})
 		must(t, err)
 		b, err := d.Contents(dir + "/active/S0000001.LOG")
@@ -154,7 +154,7 @@ func TestFileLength(t *testing.T) {
 func FuzzControlFile(f *testing.F) {
 	r := build(f, line(Archive, 3, 2))
 	r.fill(f, 3)
-	whole, err := r.disk.(*crashdisk.Disk).Contents(r.log.file.name)
+	whole, err := r.disk.(*crashtest.Disk).Contents(r.log.file.name)
 	must(f, err)
 	f.Add(whole)
 	f.Add(whole[:5000])
@@ -191,11 +191,11 @@ func FuzzControl(f *testing.F) {
 func TestControlFileCantBeForced(t *testing.T) {
 	r := build(t, line(Automatic, 3, 9))
 	r.fill(t, 2)
-	d := r.disk.(*crashdisk.Disk)
+	d := r.disk.(*crashtest.Disk)
 	for range 3 {
 		failed := false
-		d.Fault(func(op crashdisk.Op) error {
-			if op.Kind == crashdisk.Sync && op.Name == r.log.file.name && !failed {
+		d.Fault(func(op crashtest.Op) error {
+			if op.Kind == crashtest.Sync && op.Name == r.log.file.name && !failed {
 				failed = true
 				return syscall.EIO
 			}

@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 	"path"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // ControlName is the log control file's, beside the folder of the extents;
@@ -36,7 +36,7 @@ const (
 
 // controlFile writes and reads it.
 type controlFile struct {
-	disk       disk.FS
+	disk       fsys.FS
 	name       string
 	slot       int64 // length of each
 	newest     int   // the slot with the newest state that is durable
@@ -51,7 +51,7 @@ func (f *controlFile) create(state []byte) error {
 	}
 	content := make([]byte, 2*slot)
 	copy(content, sealSlot(f.generation+1, state))
-	if err := disk.Replace(f.disk, f.name, content); err != nil {
+	if err := fsys.Replace(f.disk, f.name, content); err != nil {
 		f.slot = 0 // which of the two files is there now is not known: it is made anew
 		return err
 	}
@@ -94,13 +94,13 @@ func slotSum(head, state []byte) uint32 {
 }
 
 // openControl reads the newest state. The error is a *[ControlError].
-func openControl(d disk.FS, dir string) (*controlFile, *control, error) {
+func openControl(d fsys.FS, dir string) (*controlFile, *control, error) {
 	return readControl(d, path.Join(dir, ControlName))
 }
 
-func readControl(d disk.FS, name string) (*controlFile, *control, error) {
+func readControl(d fsys.FS, name string) (*controlFile, *control, error) {
 	f := &controlFile{disk: d, name: name}
-	content, err := disk.ReadAll(d, f.name)
+	content, err := fsys.ReadAll(d, f.name)
 	var c *control
 	if err == nil {
 		c, err = f.decode(content)

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // life is what is done with a log in the tests of crashes: it grows, is given
@@ -67,8 +67,8 @@ func TestCrashAtEveryStep(t *testing.T) {
 	for name, set := range sets {
 		t.Run(name, func(t *testing.T) {
 			for stop := 0; ; stop++ {
-				d := crashdisk.New()
-				d.Fault(crashdisk.FailAfter(stop, crashdisk.ErrPower))
+				d := crashtest.New()
+				d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
 				r, err := newRig(d, set)
 				if err == nil {
 					err = life(r)
@@ -76,7 +76,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 				if err == nil {
 					return // nothing is left to break
 				}
-				if !errors.Is(err, crashdisk.ErrPower) {
+				if !errors.Is(err, crashtest.ErrPower) {
 					t.Fatalf("operation %d: %v", stop, err)
 				}
 				crash(d, stop)
@@ -87,7 +87,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 }
 
 // crash ends the life of a disk in one of three ways.
-func crash(d *crashdisk.Disk, n int) {
+func crash(d *crashtest.Disk, n int) {
 	d.Fault(nil)
 	switch n % 3 {
 	case 0:
@@ -124,7 +124,7 @@ func recoverRig(t *testing.T, r *rig, stop int) {
 	}
 	whole(t, r.log)
 	for i, e := range r.log.c.list[1:] {
-		if before := r.log.c.list[i]; r.set.Kind == Linear && observe.ExtentDistance(before.number, e.number) != 1 {
+		if before := r.log.c.list[i]; r.set.Kind == Linear && mq.ExtentDistance(before.number, e.number) != 1 {
 			t.Fatalf("operation %d: %d follows %d", stop, e.number, before.number)
 		}
 	}
@@ -132,8 +132,8 @@ func recoverRig(t *testing.T, r *rig, stop int) {
 
 // fresh is the disk of a log that was never made whole: if its control file is
 // there the queue manager is deleted first.
-func fresh(t *testing.T, r *rig) *crashdisk.Disk {
-	d := r.disk.(*crashdisk.Disk)
+func fresh(t *testing.T, r *rig) *crashtest.Disk {
+	d := r.disk.(*crashtest.Disk)
 	if _, _, err := openControl(d, dir); err == nil {
 		for _, name := range r.active(t) {
 			must(t, d.Remove(dir+"/active/"+name))

@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // owner is a queue manager's half of an engine.Owner over a log.
@@ -37,7 +37,7 @@ var queue = engine.Ref{Kind: engine.Queue, Name: "Q"}
 
 // manager is a queue manager with one queue, and what has to be on it.
 type manager struct {
-	disk  *crashdisk.Disk
+	disk  *crashtest.Disk
 	set   extents.Settings
 	owner *owner
 	e     *engine.Engine
@@ -58,7 +58,7 @@ func must(t *testing.T, err error) {
 
 func create(t *testing.T, set extents.Settings) *manager {
 	t.Helper()
-	m := &manager{disk: crashdisk.New(), set: set, want: map[string]bool{}}
+	m := &manager{disk: crashtest.New(), set: set, want: map[string]bool{}}
 	l, err := extents.Create(m.disk, folder, set)
 	must(t, err)
 	m.owner = &owner{Log: l}

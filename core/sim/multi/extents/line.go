@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"syscall"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // full makes a file system without room no error, where what was to be made can
@@ -23,9 +23,9 @@ func full(err error) error {
 func (l *Log) readyInLine() (int, error) {
 	number := l.c.first
 	if n := len(l.c.list); n > 0 {
-		number = observe.ExtentNumber(l.c.list[n-1].number + 1)
+		number = mq.ExtentNumber(l.c.list[n-1].number + 1)
 	}
-	name := observe.ExtentName(number)
+	name := mq.ExtentName(number)
 	switch err := l.vacant(name, false); {
 	case err == nil:
 		return number, l.prepare(name, false)
@@ -50,7 +50,7 @@ func (l *Log) reuse(name string) (bool, error) {
 	if err != nil || len(waiting) == 0 {
 		return false, err
 	}
-	from := reuseName(observe.ExtentName(waiting[0]))
+	from := reuseName(mq.ExtentName(waiting[0]))
 	if err := l.prepare(from, true); err != nil {
 		return false, err
 	}
@@ -75,7 +75,7 @@ func (l *Log) superfluous() int {
 // list is durable without them before their files go.
 func (l *Log) release() error {
 	l.files.counted = false
-	there, err := l.numbers(observe.LogExtent)
+	there, err := l.numbers(mq.LogExtent)
 	if err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (l *Log) leave(leaving []entry) error {
 	if len(leaving) == 0 {
 		return nil
 	}
-	waiting, err := l.numbers(observe.ReuseExtent)
+	waiting, err := l.numbers(mq.ReuseExtent)
 	if err != nil {
 		return err
 	}

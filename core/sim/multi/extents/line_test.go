@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/multi/quota"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // A linear log with management Manual keeps everything until somebody removes
@@ -47,7 +47,7 @@ func TestRemovedByHandAndPutBack(t *testing.T) {
 		_, err := r.pass(0, 1000)
 		must(t, err)
 	}
-	kept, err := r.disk.(*crashdisk.Disk).Contents(dir + "/active/S0000001.LOG")
+	kept, err := r.disk.(*crashtest.Disk).Contents(dir + "/active/S0000001.LOG")
 	must(t, err)
 	r.remove(t, "S0000001")
 	_, err = r.pass(0, 1000)
@@ -57,7 +57,7 @@ func TestRemovedByHandAndPutBack(t *testing.T) {
 	if _, err := r.read(from); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("reading through what is gone: %v", err)
 	}
-	r.disk.(*crashdisk.Disk).Put(dir+"/active/S0000001.LOG", kept)
+	r.disk.(*crashtest.Disk).Put(dir+"/active/S0000001.LOG", kept)
 	if _, err := r.read(from); err != nil {
 		t.Errorf("it was put back: %v", err)
 	}
@@ -72,7 +72,7 @@ func TestNeededExtentRemovedWhileRunning(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := build(t, set)
 			r.fill(t, 3)
-			d := r.disk.(*crashdisk.Disk)
+			d := r.disk.(*crashtest.Disk)
 			const file = dir + "/active/S0000001.LOG"
 			kept, err := d.Contents(file)
 			must(t, err)
@@ -202,7 +202,7 @@ func TestLinearSpanIsBounded(t *testing.T) {
 // reuse is used, and giving up needs no room.
 func TestFileSystemFull(t *testing.T) {
 	extent := line(Automatic, 3, 4).bytes()
-	under := crashdisk.New()
+	under := crashtest.New()
 	d := quota.New(under, dir, 2*leastSlot+4*extent+100)
 	r, err := newRig(d, line(Automatic, 3, 4))
 	must(t, err)
@@ -231,9 +231,9 @@ func TestFileSystemFull(t *testing.T) {
 // over.
 func TestNextNameIsTaken(t *testing.T) {
 	r := build(t, line(Automatic, 3, 2))
-	content, err := r.disk.(*crashdisk.Disk).Contents(dir + "/active/S0000000.LOG")
+	content, err := r.disk.(*crashtest.Disk).Contents(dir + "/active/S0000000.LOG")
 	must(t, err)
-	r.disk.(*crashdisk.Disk).Put(dir+"/active/S0000001.LOG", content)
+	r.disk.(*crashtest.Disk).Put(dir+"/active/S0000001.LOG", content)
 	if err := r.put(3000); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("the name is taken: %v", err)
 	}

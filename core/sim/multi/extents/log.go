@@ -10,15 +10,15 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Log is the log of one queue manager. Its methods may be called from any
 // number of goroutines.
 type Log struct {
-	disk disk.FS
+	disk fsys.FS
 	dir  string
 	file *controlFile
 
@@ -40,13 +40,13 @@ type Pass struct{ Created, Reused, Deleted int }
 // Create makes the log of a new queue manager below a folder: the control file
 // and all primary files. A log that is there already is an error that wraps
 // fs.ErrExist.
-func Create(d disk.FS, dir string, s Settings) (*Log, error) {
+func Create(d fsys.FS, dir string, s Settings) (*Log, error) {
 	set, err := s.normal()
 	if err != nil {
 		return nil, err
 	}
 	l := &Log{disk: d, dir: dir, set: set, file: &controlFile{disk: d, name: path.Join(dir, ControlName)}}
-	l.c = control{kind: set.Kind, pages: set.FilePages, first: observe.ExtentNumber(set.First), began: set.Began}
+	l.c = control{kind: set.Kind, pages: set.FilePages, first: mq.ExtentNumber(set.First), began: set.Began}
 	if _, err := rand.Read(l.c.id[:]); err != nil {
 		return nil, fmt.Errorf("making a log in %s: %w", dir, err)
 	}
@@ -70,7 +70,7 @@ func Create(d disk.FS, dir string, s Settings) (*Log, error) {
 func (l *Log) allocate() error {
 	var made []string
 	for i := range l.set.Primary {
-		name := observe.ExtentName(l.c.first + i)
+		name := mq.ExtentName(l.c.first + i)
 		if i > 0 && l.set.Kind == Linear && l.set.Management != Manual {
 			name = reuseName(name)
 		}
@@ -94,7 +94,7 @@ func (l *Log) allocate() error {
 
 // Open opens the log of a queue manager that was made before. It writes
 // nothing. The error is a *[ControlError] where the control file can't be used.
-func Open(d disk.FS, dir string, s Settings) (*Log, error) {
+func Open(d fsys.FS, dir string, s Settings) (*Log, error) {
 	file, c, err := openControl(d, dir)
 	if err != nil {
 		return nil, err
@@ -167,7 +167,7 @@ func (l *Log) Next(ctx context.Context) (wal.Layout, error) {
 		l.c.list = l.c.list[:len(l.c.list)-1]
 		return wal.Layout{}, fmt.Errorf("beginning the next log extent: %w", err)
 	}
-	return l.layout(observe.ExtentName(number), false), nil
+	return l.layout(mq.ExtentName(number), false), nil
 }
 
 // ready chooses the next extent and prepares its file.
@@ -221,7 +221,7 @@ func (l *Log) vacant(name string, reuse bool) error {
 // openOwn opens a file as it would be to be written, which no link is.
 func (l *Log) openOwn(name string) (wal.Source, error) {
 	f, err := l.disk.OpenWrite(name)
-	if errors.Is(err, disk.ErrReadOnly) {
+	if errors.Is(err, fsys.ErrReadOnly) {
 		return l.disk.Open(name)
 	}
 	return f, err
@@ -253,14 +253,14 @@ func (l *Log) used(restart wal.LSN) int { return len(l.c.list) - l.holding(resta
 
 // numbers gives the extents in active/ by what their first letter says, in the
 // order of their names.
-func (l *Log) numbers(kind observe.ExtentKind) ([]int, error) {
+func (l *Log) numbers(kind mq.ExtentKind) ([]int, error) {
 	names, err := l.disk.List(l.Folder())
 	if err != nil {
 		return nil, fmt.Errorf("listing %s: %w", l.Folder(), err)
 	}
 	var found []int
 	for _, name := range names {
-		if letter, number, err := observe.ParseExtent(name); err == nil && letter == kind {
+		if letter, number, err := mq.ParseExtent(name); err == nil && letter == kind {
 			found = append(found, number)
 		}
 	}
@@ -274,11 +274,11 @@ func (l *Log) waiting() ([]int, error) {
 	if l.set.Management == Manual || l.set.Kind == Circular {
 		return nil, nil
 	}
-	there, err := l.numbers(observe.ReuseExtent)
+	there, err := l.numbers(mq.ReuseExtent)
 	return slices.DeleteFunc(there, func(n int) bool {
-		return l.vacant(reuseName(observe.ExtentName(n)), true) != nil
+		return l.vacant(reuseName(mq.ExtentName(n)), true) != nil
 	}), err
 }
 
 // reuseName gives the name under which an extent waits to be used again.
-func reuseName(name string) string { return string(observe.ReuseExtent) + name[1:] }
+func reuseName(name string) string { return string(mq.ReuseExtent) + name[1:] }

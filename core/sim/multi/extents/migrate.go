@@ -9,8 +9,8 @@ import (
 	"path"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // partName is beside a log in another folder from before its first file until
@@ -26,7 +26,7 @@ const partName = "migmqlog.part"
 // told tells others where it is. The old log stays as it is. A folder in which
 // something lies that no attempt of this log has left is an error that wraps
 // fs.ErrExist (reference, Multiplatforms 3.4 item 70).
-func Migrate(d disk.FS, from, to string, now, then Settings, told func() error) error {
+func Migrate(d fsys.FS, from, to string, now, then Settings, told func() error) error {
 	part := path.Join(to, partName)
 	l, err := migrate(d, from, to, now, then, func(l *Log) error {
 		if err := l.unclaimed(); err != nil {
@@ -35,7 +35,7 @@ func Migrate(d disk.FS, from, to string, now, then Settings, told func() error) 
 		if err := d.MkdirAll(to); err != nil {
 			return err
 		}
-		return disk.Replace(d, part, l.c.id[:])
+		return fsys.Replace(d, part, l.c.id[:])
 	})
 	if err == nil {
 		err = told()
@@ -52,7 +52,7 @@ func Migrate(d disk.FS, from, to string, now, then Settings, told func() error) 
 // unclaimed asserts that what lies in the folder of a new log is of an attempt
 // before, or nothing.
 func (l *Log) unclaimed() error {
-	id, err := disk.ReadAll(l.disk, path.Join(l.dir, partName))
+	id, err := fsys.ReadAll(l.disk, path.Join(l.dir, partName))
 	switch {
 	case err == nil && bytes.Equal(id, l.c.id[:]):
 		return nil
@@ -64,14 +64,14 @@ func (l *Log) unclaimed() error {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if i := slices.IndexFunc(names, func(n string) bool { return n != ActiveName && n != partName+disk.NewSuffix }); i >= 0 {
+		if i := slices.IndexFunc(names, func(n string) bool { return n != ActiveName && n != partName+fsys.NewSuffix }); i >= 0 {
 			return fmt.Errorf("%w: %s", fs.ErrExist, path.Join(folder, names[i]))
 		}
 	}
 	return nil
 }
 
-func migrate(d disk.FS, from, to string, now, then Settings, claim func(*Log) error) (*Log, error) {
+func migrate(d fsys.FS, from, to string, now, then Settings, claim func(*Log) error) (*Log, error) {
 	old, err := Open(d, from, now)
 	if err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func (l *Log) migrated(to string, then Settings) (*Log, []entry, error) {
 	n.c.kind, n.c.first, n.c.list, n.c.leaving = set.Kind, set.First, nil, nil
 	for i, e := range list {
 		if set.Kind != l.c.kind {
-			e = entry{number: observe.ExtentNumber(set.First + i), start: e.start}
+			e = entry{number: mq.ExtentNumber(set.First + i), start: e.start}
 		}
 		n.c.list = append(n.c.list, e)
 	}
@@ -157,7 +157,7 @@ func (l *Log) vacate() error {
 }
 
 // copyExtent copies a file, durably.
-func copyExtent(d disk.FS, from, to string) error {
+func copyExtent(d fsys.FS, from, to string) error {
 	source, err := d.Open(from)
 	if err != nil {
 		return err

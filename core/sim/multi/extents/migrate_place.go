@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // What a migration in place has beside the log: the new one until its files
@@ -21,7 +21,7 @@ const (
 // which is then retired, and its files move. Between these two, between may tell
 // others of the new kind: from there on, until all is done, there is no log that
 // can be opened, and the same call goes on.
-func MigrateInPlace(d disk.FS, dir string, now, then Settings, between func() error) error {
+func MigrateInPlace(d fsys.FS, dir string, now, then Settings, between func() error) error {
 	staging := path.Join(dir, stagingName)
 	if err := d.Remove(path.Join(dir, partName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("migrating the log in %s: %w", dir, err)
@@ -47,7 +47,7 @@ func MigrateInPlace(d disk.FS, dir string, now, then Settings, between func() er
 
 // interrupted asserts that the control file is missing since a migration to this
 // kind was interrupted, and not for another reason.
-func interrupted(d disk.FS, dir, staging string, kind Kind) error {
+func interrupted(d fsys.FS, dir, staging string, kind Kind) error {
 	_, retired, err := readControl(d, path.Join(staging, retiredName))
 	if err != nil {
 		return &ControlError{Name: path.Join(dir, ControlName), Err: fs.ErrNotExist}
@@ -66,7 +66,7 @@ func interrupted(d disk.FS, dir, staging string, kind Kind) error {
 
 // retire makes the new log beside the old one, and takes the old one's control
 // file away from it.
-func retire(d disk.FS, dir, staging string, now, then Settings) error {
+func retire(d fsys.FS, dir, staging string, now, then Settings) error {
 	control, retired := path.Join(dir, ControlName), path.Join(staging, retiredName)
 	// One that was left here would make a control file that somebody has lost
 	// look like an interrupted migration.
@@ -90,7 +90,7 @@ func retire(d disk.FS, dir, staging string, now, then Settings) error {
 
 // moveIn moves a whole log into the place of one that is retired. It may be
 // interrupted anywhere and begun again: the control file goes last.
-func moveIn(d disk.FS, staging, dir string) error {
+func moveIn(d fsys.FS, staging, dir string) error {
 	_, c, err := openControl(d, staging)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func moveIn(d disk.FS, staging, dir string) error {
 		return err
 	}
 	for _, name := range there {
-		if _, _, err := observe.ParseExtent(name); err != nil || keep[name] {
+		if _, _, err := mq.ParseExtent(name); err != nil || keep[name] {
 			continue
 		}
 		if err := l.remove(name); err != nil {

@@ -5,13 +5,13 @@ import (
 	"io/fs"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // ended is the log of a queue manager that has lived and ended.
-func ended(t *testing.T, set Settings) (*rig, *crashdisk.Disk) {
+func ended(t *testing.T, set Settings) (*rig, *crashtest.Disk) {
 	t.Helper()
-	d := crashdisk.New()
+	d := crashtest.New()
 	r, err := newRig(d, set)
 	must(t, err)
 	must(t, life(r))
@@ -37,12 +37,12 @@ func TestMigrationInPlaceInterrupted(t *testing.T) {
 				r, d := ended(t, m[0])
 				said := m[0]
 				tell := func() error { said = m[1]; return nil }
-				d.Fault(crashdisk.FailAfter(stop, crashdisk.ErrPower))
+				d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
 				err := MigrateInPlace(d, dir, m[0], m[1], tell)
 				if err == nil {
 					return
 				}
-				if !errors.Is(err, crashdisk.ErrPower) {
+				if !errors.Is(err, crashtest.ErrPower) {
 					t.Fatalf("operation %d: %v", stop, err)
 				}
 				crash(d, stop)
@@ -102,10 +102,10 @@ func TestMigrationElsewhere(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for stop := 0; ; stop++ {
 				r, d := ended(t, m[0])
-				d.Fault(crashdisk.FailAfter(stop, crashdisk.ErrPower))
+				d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
 				err := Migrate(d, dir, there, m[0], m[1], told)
 				done := err == nil
-				if !done && !errors.Is(err, crashdisk.ErrPower) {
+				if !done && !errors.Is(err, crashtest.ErrPower) {
 					t.Fatalf("operation %d: %v", stop, err)
 				}
 				crash(d, stop)

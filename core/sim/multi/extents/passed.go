@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/wal"
 )
 
@@ -84,9 +84,9 @@ func (l *Log) Reduce(how Reduction) (int, error) {
 }
 
 func (l *Log) reduce(how Reduction) (int, error) {
-	kind, least := observe.LogExtent, l.set.Primary
+	kind, least := mq.LogExtent, l.set.Primary
 	if l.set.Kind == Linear {
-		kind, least = observe.ReuseExtent, 0
+		kind, least = mq.ReuseExtent, 0
 	}
 	there, err := l.numbers(kind)
 	if l.set.Kind == Linear {
@@ -117,7 +117,7 @@ func (l *Log) dropReuse(waiting []int, keep int) (int, error) {
 		if len(waiting)-dropped <= keep {
 			break
 		}
-		if err := l.remove(reuseName(observe.ExtentName(n))); err != nil {
+		if err := l.remove(reuseName(mq.ExtentName(n))); err != nil {
 			return dropped, err
 		}
 		dropped++

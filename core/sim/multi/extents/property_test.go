@@ -9,15 +9,15 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // machine has a log live through anything: growth, marks, archiving, removals
 // by hand, other counts, failures of the power in the midst of it.
 type machine struct {
 	*rig
-	disk *crashdisk.Disk
+	disk *crashtest.Disk
 	gone map[string][]byte // what a person has removed, by its name on the disk
 }
 
@@ -35,7 +35,7 @@ func TestNothingNeededIsLost(t *testing.T) {
 				if set.Kind == Linear {
 					set.First = rapid.SampledFrom([]int{0, 9_999_995}).Draw(t, "first")
 				}
-				d := crashdisk.New()
+				d := crashtest.New()
 				r, err := newRig(d, set)
 				if err != nil {
 					t.Fatal(err)
@@ -134,7 +134,7 @@ func (m *machine) putBack() {
 // crash fails the power after some operations of a few actions.
 func (m *machine) crash(t *rapid.T) {
 	m.putBack()
-	m.disk.Fault(crashdisk.FailAfter(rapid.IntRange(0, 40).Draw(t, "operations"), crashdisk.ErrPower))
+	m.disk.Fault(crashtest.FailAfter(rapid.IntRange(0, 40).Draw(t, "operations"), crashtest.ErrPower))
 	var err error
 	for err == nil {
 		err = m.write(t)
@@ -145,7 +145,7 @@ func (m *machine) crash(t *rapid.T) {
 			err = m.checkpoint(t)
 		}
 	}
-	if !errors.Is(err, crashdisk.ErrPower) && !errors.Is(err, wal.ErrFailed) {
+	if !errors.Is(err, crashtest.ErrPower) && !errors.Is(err, wal.ErrFailed) {
 		t.Fatal(err)
 	}
 	crash(m.disk, rapid.IntRange(0, 99).Draw(t, "what is kept"))

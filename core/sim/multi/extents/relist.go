@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/wal"
 )
 
@@ -52,15 +52,15 @@ func (l *Log) nothingAhead() error {
 		if last, err := l.look(next); err != nil {
 			return err
 		} else if last.Start != 0 {
-			next = observe.ExtentNumber(next + 1)
+			next = mq.ExtentNumber(next + 1)
 		}
 	}
-	there, err := l.numbers(observe.LogExtent)
+	there, err := l.numbers(mq.LogExtent)
 	if err != nil {
 		return err
 	}
 	for _, number := range there {
-		if observe.ExtentDistance(next, number) < 0 {
+		if mq.ExtentDistance(next, number) < 0 {
 			continue
 		}
 		head, err := l.look(number)
@@ -71,9 +71,9 @@ func (l *Log) nothingAhead() error {
 			continue
 		}
 		if number == next {
-			return l.gap("%s was begun since, and does not follow the extent before it", observe.ExtentName(number))
+			return l.gap("%s was begun since, and does not follow the extent before it", mq.ExtentName(number))
 		}
-		return l.gap("%s was begun since, and %s is not there", observe.ExtentName(number), observe.ExtentName(next))
+		return l.gap("%s was begun since, and %s is not there", mq.ExtentName(number), mq.ExtentName(next))
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (l *Log) relistOlder() error {
 	next, err := l.look(l.c.list[0].number)
 	var older []entry
 	for err == nil && next.Start != 0 && next.ID == l.c.id {
-		number := observe.ExtentNumber(l.c.list[0].number - 1 - len(older))
+		number := mq.ExtentNumber(l.c.list[0].number - 1 - len(older))
 		head, lookErr := l.look(number)
 		if lookErr != nil || !next.Follows(head) {
 			err = lookErr
@@ -115,7 +115,7 @@ func (l *Log) relistNewer() error {
 		if err != nil || last.Start == 0 || last.ID != l.c.id {
 			return err
 		}
-		number := observe.ExtentNumber(l.c.list[n-1].number + 1)
+		number := mq.ExtentNumber(l.c.list[n-1].number + 1)
 		head, err := l.look(number)
 		if err != nil || !head.Follows(last) {
 			return err
@@ -130,7 +130,7 @@ func (l *Log) relistNewer() error {
 // look reads the head of an extent for relisting: what is missing or is none is
 // an empty one.
 func (l *Log) look(number int) (wal.Head, error) {
-	head, err := l.head(observe.ExtentName(number))
+	head, err := l.head(mq.ExtentName(number))
 	var damage *wal.Damage
 	if errors.As(err, &damage) {
 		return wal.Head{}, nil

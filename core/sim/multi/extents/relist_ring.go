@@ -3,7 +3,7 @@ package extents
 import (
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/wal"
 )
 
@@ -62,7 +62,7 @@ func joined(list, since []entry) []entry {
 // newestInRing gives the extents of this log that are in active/ and join the
 // newest by their headers, oldest first.
 func (l *Log) newestInRing() ([]entry, error) {
-	there, err := l.numbers(observe.LogExtent)
+	there, err := l.numbers(mq.LogExtent)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // Extents that were put back below the oldest are listed again at a start, as
@@ -16,7 +16,7 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 		r.fill(t, 6)
 		var kept [][]byte
 		for i := range 4 {
-			content, err := r.disk.(*crashdisk.Disk).Contents(fmt.Sprintf("%s/active/S000000%d.LOG", dir, i))
+			content, err := r.disk.(*crashtest.Disk).Contents(fmt.Sprintf("%s/active/S000000%d.LOG", dir, i))
 			must(t, err)
 			kept = append(kept, content)
 			r.remove(t, fmt.Sprintf("S000000%d", i))
@@ -27,10 +27,10 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 		return r, kept
 	}
 	other := func(t *testing.T) []byte {
-		r, err := newRig(crashdisk.New(), line(Manual, 3, 4))
+		r, err := newRig(crashtest.New(), line(Manual, 3, 4))
 		must(t, err)
 		r.fill(t, 6)
-		content, err := r.disk.(*crashdisk.Disk).Contents(dir + "/active/S0000003.LOG")
+		content, err := r.disk.(*crashtest.Disk).Contents(dir + "/active/S0000003.LOG")
 		must(t, err)
 		return content
 	}
@@ -60,7 +60,7 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r, kept := build(t)
 			for i, content := range c.back(t, kept) {
-				r.disk.(*crashdisk.Disk).Put(fmt.Sprintf("%s/active/S000000%d.LOG", dir, i), content)
+				r.disk.(*crashtest.Disk).Put(fmt.Sprintf("%s/active/S000000%d.LOG", dir, i), content)
 			}
 			must(t, r.reopen())
 			r.lists(t, append(c.want, "S0000004", "S0000005", "S0000006")...)
@@ -72,7 +72,7 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 func TestControlFileOfAnEarlierDay(t *testing.T) {
 	r := build(t, line(Manual, 3, 4))
 	r.fill(t, 2)
-	d := r.disk.(*crashdisk.Disk)
+	d := r.disk.(*crashtest.Disk)
 	old, err := d.Contents(dir + "/" + ControlName)
 	must(t, err)
 	r.fill(t, 3)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // small are limits that allow extents of one page, for short tests.
@@ -35,7 +35,7 @@ const dir = "var/mqm/log/QM1"
 // rig is a log with records in it, as a queue manager has it: the marks are
 // those of its own control file, which is written before the log is told.
 type rig struct {
-	disk    disk.FS
+	disk    fsys.FS
 	set     Settings
 	log     *Log
 	w       *wal.Writer
@@ -58,7 +58,7 @@ func must(tb testing.TB, err error) {
 }
 
 // newRig makes a log with its first record.
-func newRig(d disk.FS, s Settings) (*rig, error) {
+func newRig(d fsys.FS, s Settings) (*rig, error) {
 	r := &rig{disk: d, set: s}
 	var err error
 	if r.log, err = Create(d, dir, s); err != nil {
@@ -83,7 +83,7 @@ func newRig(d disk.FS, s Settings) (*rig, error) {
 
 func build(tb testing.TB, s Settings) *rig {
 	tb.Helper()
-	r, err := newRig(crashdisk.New(), s)
+	r, err := newRig(crashtest.New(), s)
 	must(tb, err)
 	return r
 }

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // readyInRing chooses the file that a circular log goes on in and prepares it:
@@ -23,11 +23,11 @@ func (l *Log) readyInRing() (int, error) {
 	if err := l.forget(number); err != nil {
 		return 0, err
 	}
-	there, err := l.numbers(observe.LogExtent)
+	there, err := l.numbers(mq.LogExtent)
 	if err != nil {
 		return 0, err
 	}
-	if err := l.prepare(observe.ExtentName(number), true); err != nil {
+	if err := l.prepare(mq.ExtentName(number), true); err != nil {
 		return 0, err
 	}
 	if !slices.Contains(there, number) {
@@ -45,7 +45,7 @@ func (l *Log) freeInRing(needed map[int]bool) (int, error) {
 		if taken != nil && number >= l.set.most() {
 			return 0, taken
 		}
-		err := l.vacant(observe.ExtentName(number), true)
+		err := l.vacant(mq.ExtentName(number), true)
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			return number, nil
 		}
@@ -97,7 +97,7 @@ func (l *Log) forget(number int) error {
 // what qm.ini allows go in any case.
 func (l *Log) dropSecondaries(keep int) (int, error) {
 	l.files.counted = false
-	there, err := l.numbers(observe.LogExtent)
+	there, err := l.numbers(mq.LogExtent)
 	if err != nil {
 		return 0, err
 	}
@@ -111,13 +111,13 @@ func (l *Log) dropSecondaries(keep int) (int, error) {
 		if slices.ContainsFunc(needed, func(e entry) bool { return e.number == n }) {
 			continue
 		}
-		if l.vacant(observe.ExtentName(n), true) != nil {
+		if l.vacant(mq.ExtentName(n), true) != nil {
 			continue // it is somebody else's
 		}
 		if err := l.forget(n); err != nil {
 			return dropped, err
 		}
-		if err := l.remove(observe.ExtentName(n)); err != nil {
+		if err := l.remove(mq.ExtentName(n)); err != nil {
 			return dropped, err
 		}
 		dropped++
@@ -133,7 +133,7 @@ func (l *Log) dropSecondaries(keep int) (int, error) {
 // at the last start. A file system without room leaves them for later.
 func (l *Log) fillRing() error {
 	l.files.counted = false
-	there, err := l.numbers(observe.LogExtent)
+	there, err := l.numbers(mq.LogExtent)
 	if err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (l *Log) fillRing() error {
 		if slices.Contains(there, n) || slices.ContainsFunc(l.c.list, func(e entry) bool { return e.number == n }) {
 			continue // there, or lost: the restart will say so
 		}
-		if err := l.prepare(observe.ExtentName(n), false); err != nil {
+		if err := l.prepare(mq.ExtentName(n), false); err != nil {
 			return full(err)
 		}
 		l.pass.Created++

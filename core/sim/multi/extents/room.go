@@ -3,7 +3,7 @@ package extents
 import (
 	"slices"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/wal"
 )
 
@@ -109,7 +109,7 @@ func (l *Log) made(restart wal.LSN) int {
 // countFiles looks into active/. What can't be listed counts as not there.
 func (l *Log) countFiles() {
 	l.files = files{counted: true}
-	logs, err := l.numbers(observe.LogExtent)
+	logs, err := l.numbers(mq.LogExtent)
 	if err != nil {
 		return
 	}
@@ -124,11 +124,11 @@ func (l *Log) countFiles() {
 	}
 	last := l.c.list[len(l.c.list)-1].number
 	for _, n := range logs {
-		ahead := observe.ExtentDistance(last, n)
+		ahead := mq.ExtentDistance(last, n)
 		switch {
 		case ahead <= 0:
 		default:
-			switch err := l.vacant(observe.ExtentName(n), false); {
+			switch err := l.vacant(mq.ExtentName(n), false); {
 			case err == nil:
 				l.files.ahead++
 			case l.files.until == 0 || ahead < l.files.until:
@@ -144,7 +144,7 @@ func (l *Log) countTaken(there []int) {
 		if n >= l.set.most() || slices.ContainsFunc(l.c.list, func(e entry) bool { return e.number == n }) {
 			continue
 		}
-		if err := l.vacant(observe.ExtentName(n), true); err != nil {
+		if err := l.vacant(mq.ExtentName(n), true); err != nil {
 			l.files.taken++
 			l.files.why = err
 		}

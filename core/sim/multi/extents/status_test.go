@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/multi/quota"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // An extent of 256 pages is one MB, so the sizes can be counted by hand.
@@ -73,7 +73,7 @@ func TestRoom(t *testing.T) {
 			if size != 0 {
 				size += 2 * leastSlot
 			}
-			r, err := newRig(quota.New(crashdisk.New(), dir, size), c.set)
+			r, err := newRig(quota.New(crashtest.New(), dir, size), c.set)
 			must(t, err)
 			rest := 4096 - int64(r.w.End()-wal.First)
 			if got := r.log.Room(r.restart, r.w.End()); got != c.want*4096+rest {
@@ -85,7 +85,7 @@ func TestRoom(t *testing.T) {
 			if got := r.log.Room(r.restart, r.w.End()); got != 4096 {
 				t.Errorf("room for %d bytes in the last extent", got)
 			}
-			if err := r.rotate(); err == nil || errors.Is(err, crashdisk.ErrPower) {
+			if err := r.rotate(); err == nil || errors.Is(err, crashtest.ErrPower) {
 				t.Error("the log went on")
 			}
 		})

@@ -7,7 +7,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
@@ -81,7 +81,7 @@ func (m *Manager) isStrangers(folder, name string) bool {
 	case m.conf().logDir:
 		return name != extents.ControlName && name != extents.ActiveName
 	case path.Join(m.conf().logDir, extents.ActiveName):
-		_, _, err := observe.ParseExtent(name)
+		_, _, err := mq.ParseExtent(name)
 		return err != nil
 	}
 	return false

@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // The client channel definition table has a channel as soon as that is defined,
@@ -17,7 +17,7 @@ func TestChannelTable(t *testing.T) {
 		s := inMemory(t, Spec{Log: small(kind, extents.Manual)})
 		s.start()
 		file := func() []byte {
-			content, err := disk.ReadAll(s.site.Disk, s.m.path("@ipcc/AMQCLCHL.TAB"))
+			content, err := fsys.ReadAll(s.site.Disk, s.m.path("@ipcc/AMQCLCHL.TAB"))
 			s.must(err)
 			return content
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Create makes a queue manager, as crtmqm does: its folders, the log with its
@@ -192,7 +192,7 @@ func Open(site Site, name, dataDir string) (*Manager, error) {
 // readManager reads the qm.ini in a data folder.
 func (s Site) readManager(dataDir string) (config, error) {
 	name := path.Join(dataDir, configFile)
-	content, err := disk.ReadAll(s.Disk, name)
+	content, err := fsys.ReadAll(s.Disk, name)
 	var c config
 	if err == nil {
 		c, err = s.readConfig(content)

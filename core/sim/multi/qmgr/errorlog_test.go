@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/errlog"
+	"github.com/mqhk/mqhk/core/format/errlog"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // What the reader of the housekeeper finds in the error logs is what QMSTATUS
@@ -48,7 +48,7 @@ func (s *station) marksAreTold(t *testing.T, ending string) {
 	var files []errlog.File
 	for n := 1; n <= 3; n++ {
 		file := fmt.Sprintf("AMQERR%02d.%s", n, ending)
-		content, err := disk.ReadAll(s.site.Disk, s.m.path("errors/"+file))
+		content, err := fsys.ReadAll(s.site.Disk, s.m.path("errors/"+file))
 		s.must(err)
 		files = append(files, errlog.File{Name: file, Log: bytes.NewReader(content)})
 	}

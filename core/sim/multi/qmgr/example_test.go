@@ -8,14 +8,14 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // A queue manager crashes, and has everything that was acknowledged.
 func Example() {
 	ctx := context.Background()
 	now := time.Date(2026, 7, 14, 22, 0, 0, 0, time.UTC)
-	site := qmgr.Site{Disk: crashdisk.New(), Now: func() time.Time { return now }}
+	site := qmgr.Site{Disk: crashtest.New(), Now: func() time.Time { return now }}
 	m, err := qmgr.Create(ctx, site, qmgr.Spec{Name: "QM1", Log: extents.Settings{Kind: extents.Linear, FilePages: 64}})
 	if err != nil {
 		fmt.Println(err)

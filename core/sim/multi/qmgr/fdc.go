@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // probe is a failure that the product writes a report of: a first failure symptom
@@ -39,7 +39,7 @@ func (m *Manager) report(p probe, inserts Inserts) error {
 	err := m.disk().MkdirAll(folder)
 	var there []byte
 	if err == nil {
-		there, err = disk.ReadAll(m.disk(), name)
+		there, err = fsys.ReadAll(m.disk(), name)
 	}
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		err = m.write(name, append(there, m.symptoms(p, inserts, strings.Count(string(there), "Probe Id"))...))

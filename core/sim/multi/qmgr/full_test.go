@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // kinds are the logs that fill in the same way: the span of a restart is
@@ -140,7 +140,7 @@ func TestLogFullOfAPreparedUnit(t *testing.T) {
 			if depth, err := s.m.Depth("U"); err != nil || depth != 10 {
 				t.Error(depth, err)
 			}
-			report, err := disk.ReadAll(s.site.Disk, fmt.Sprintf("var/mqm/errors/AMQ%05d.0.FDC", s.m.process(0)))
+			report, err := fsys.ReadAll(s.site.Disk, fmt.Sprintf("var/mqm/errors/AMQ%05d.0.FDC", s.m.process(0)))
 			if err != nil || strings.Count(string(report), "Probe Id          :- HL010004") != 1 || !strings.Contains(string(report), "hrcE_LOG_FULL") {
 				t.Errorf("%s, %v", report, err)
 			}

@@ -11,11 +11,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/internal/testrun"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // history is a queue manager and its model.
@@ -232,16 +232,16 @@ func (h *history) keep() error {
 // them as archived: what a conservative housekeeper does.
 func (h *history) clean() error {
 	s := h.m.Status()
-	_, keep, err := observe.ParseExtent(s.RecLog)
+	_, keep, err := mq.ParseExtent(s.RecLog)
 	if err != nil {
 		return fmt.Errorf("%+v, points %+v: %w", s, h.m.view(), err)
 	}
-	if _, media, err := observe.ParseExtent(s.MediaLog); err == nil && observe.ExtentDistance(media, keep) > 0 {
+	if _, media, err := mq.ParseExtent(s.MediaLog); err == nil && mq.ExtentDistance(media, keep) > 0 {
 		keep = media
 	}
 	for _, name := range h.extentNames() {
-		kind, number, err := observe.ParseExtent(name)
-		if err != nil || kind != observe.LogExtent || observe.ExtentDistance(number, keep) <= 0 {
+		kind, number, err := mq.ParseExtent(name)
+		if err != nil || kind != mq.LogExtent || mq.ExtentDistance(number, keep) <= 0 {
 			continue
 		}
 		if h.m.conf().log.Management == extents.Archive {
@@ -344,13 +344,13 @@ func (h *history) rise() {
 			h.start()
 			return
 		}
-		h.crash.Fault(crashdisk.FailAfter(dies, crashdisk.ErrPower))
+		h.crash.Fault(crashtest.FailAfter(dies, crashtest.ErrPower))
 		_, err := h.m.Start(h.ctx)
 		h.crash.Fault(nil)
 		if err == nil {
 			return
 		}
-		h.refuses(err, crashdisk.ErrPower)
+		h.refuses(err, crashtest.ErrPower)
 		h.crash.Crash()
 	}
 }
@@ -412,10 +412,10 @@ func TestHistories(t *testing.T) {
 				for range rapid.IntRange(1, 4).Draw(r, "crashes") {
 					steps := rapid.IntRange(1, 60).Draw(r, "steps")
 					dies := rapid.IntRange(0, 400).Draw(r, "dies after")
-					h.crash.Fault(crashdisk.FailAfter(dies, crashdisk.ErrPower))
+					h.crash.Fault(crashtest.FailAfter(dies, crashtest.ErrPower))
 					for range steps {
 						if err := h.step(); err != nil {
-							if !errors.Is(err, crashdisk.ErrPower) && !errors.Is(err, engine.ErrStopped) {
+							if !errors.Is(err, crashtest.ErrPower) && !errors.Is(err, engine.ErrStopped) {
 								r.Fatal(err)
 							}
 							break

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // qm.ini has the stanzas of a real one, and the reader of the housekeeper finds
@@ -15,7 +15,7 @@ import (
 func TestConfiguration(t *testing.T) {
 	resources := []Resource{{Name: "BANK", SwitchFile: "bank.so", OpenString: "o", CloseString: "c"}}
 	s := onDisk(t, Spec{Name: "QM.1", JSON: true, ErrorLogSize: 65536, Log: small(extents.Linear, extents.Archive), Resources: resources})
-	content, err := disk.ReadAll(s.site.Disk, s.m.path("qm.ini"))
+	content, err := fsys.ReadAll(s.site.Disk, s.m.path("qm.ini"))
 	s.must(err)
 	f := mqini.Parse(content)
 	log := mqini.Log(f)
@@ -45,7 +45,7 @@ func TestConfigurationOfAnOldRelease(t *testing.T) {
 	s := &station{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	s.site = siteAt(s.root, s.clock, "8.0.0.4")
 	s.create(Spec{Log: small(extents.Linear, extents.Manual)})
-	content, err := disk.ReadAll(s.site.Disk, s.m.path("qm.ini"))
+	content, err := fsys.ReadAll(s.site.Disk, s.m.path("qm.ini"))
 	s.must(err)
 	if strings.Contains(string(content), "LogManagement") {
 		t.Errorf("%s", content)
@@ -56,10 +56,10 @@ func TestConfigurationOfAnOldRelease(t *testing.T) {
 func TestCountsChangedAtARestart(t *testing.T) {
 	for _, kind := range kinds {
 		s := ready(t, kind)
-		content, err := disk.ReadAll(s.site.Disk, s.m.path("qm.ini"))
+		content, err := fsys.ReadAll(s.site.Disk, s.m.path("qm.ini"))
 		s.must(err)
 		changed := strings.Replace(string(content), "LogPrimaryFiles=3", "LogPrimaryFiles=6", 1)
-		s.must(disk.Replace(s.site.Disk, s.m.path("qm.ini"), []byte(changed)))
+		s.must(fsys.Replace(s.site.Disk, s.m.path("qm.ini"), []byte(changed)))
 		s.end()
 		if got := s.m.Status().Log.Primary; got != 0 { // it has ended
 			t.Error(got)
@@ -78,7 +78,7 @@ func TestKindAndSizeAreFixed(t *testing.T) {
 	for _, kind := range kinds {
 		s := ready(t, kind)
 		s.end()
-		content, err := disk.ReadAll(s.site.Disk, s.m.path("qm.ini"))
+		content, err := fsys.ReadAll(s.site.Disk, s.m.path("qm.ini"))
 		s.must(err)
 		other := extents.Circular
 		if kind == extents.Circular {
@@ -86,7 +86,7 @@ func TestKindAndSizeAreFixed(t *testing.T) {
 		}
 		changed := strings.Replace(string(content), "LogType="+string(kind), "LogType="+string(other), 1)
 		changed = strings.Replace(changed, "LogFilePages=64", "LogFilePages=65535", 1)
-		s.must(disk.Replace(s.site.Disk, s.m.path("qm.ini"), []byte(changed)))
+		s.must(fsys.Replace(s.site.Disk, s.m.path("qm.ini"), []byte(changed)))
 		s.reopen()
 		s.start()
 		for range 100 { // more than an extent, in pieces
@@ -109,7 +109,7 @@ func TestConfigurationThatSaysTooLittle(t *testing.T) {
 		"Log:\n   LogType=LINEAR\n   LogType=CIRCULAR\n   LogPrimaryFiles=3\n   LogSecondaryFiles=2\n   LogFilePages=64\n   LogPath=/x\n",
 		"Log:\n   LogType=LINEAR\n   LogPrimaryFiles=3\n   LogSecondaryFiles=2\n   LogFilePages=64\n   LogPath=/elsewhere\n",
 	} {
-		s.must(disk.Replace(s.site.Disk, s.m.path("qm.ini"), []byte(content)))
+		s.must(fsys.Replace(s.site.Disk, s.m.path("qm.ini"), []byte(content)))
 		if _, err := s.m.Start(s.ctx); err == nil {
 			t.Errorf("it starts with %q", content)
 		}

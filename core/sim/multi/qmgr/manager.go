@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/level"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Manager is a queue manager. One process at a time has it.
@@ -107,7 +107,7 @@ func (m *Manager) path(name string) string { return path.Join(m.dataDir, name) }
 func (m *Manager) conf() *config { return m.configured.Load() }
 
 // disk is the site's.
-func (m *Manager) disk() disk.FS { return m.site.Disk }
+func (m *Manager) disk() fsys.FS { return m.site.Disk }
 
 // local gives a time as the system's clock would show it.
 func (m *Manager) local(t time.Time) time.Time {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
 )
 
 // maxName is the length of a queue manager's name (MQ_Q_MGR_NAME_LENGTH).

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // ini changes qm.ini of a queue manager that has ended.
 func (s *station) ini(change func(string) string) {
 	s.Helper()
-	content, err := disk.ReadAll(s.site.Disk, s.m.path(configFile))
+	content, err := fsys.ReadAll(s.site.Disk, s.m.path(configFile))
 	s.must(err)
-	s.must(disk.Replace(s.site.Disk, s.m.path(configFile), []byte(change(string(content)))))
+	s.must(fsys.Replace(s.site.Disk, s.m.path(configFile), []byte(change(string(content)))))
 }
 
 // What qm.ini does not say clearly is not guessed: no start.
@@ -68,7 +68,7 @@ DiagnosticMessages:
 	s.must(s.m.Checkpoint(s.ctx))
 	count := func(file, id string) int {
 		t.Helper()
-		content, err := disk.ReadAll(s.site.Disk, file)
+		content, err := fsys.ReadAll(s.site.Disk, file)
 		if err != nil {
 			t.Fatalf("%s: %v", file, err)
 		}
@@ -88,7 +88,7 @@ DiagnosticMessages:
 			t.Errorf("%s has %d of %s, wanted %d", test.file, got, test.id, test.want)
 		}
 	}
-	content, err := disk.ReadAll(s.site.Disk, errors+"AMQERR01.json")
+	content, err := fsys.ReadAll(s.site.Disk, errors+"AMQERR01.json")
 	s.must(err)
 	for line := range strings.Lines(string(content)) {
 		var record map[string]any

@@ -10,13 +10,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/level"
 	"github.com/mqhk/mqhk/core/sim/multi/logged"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Site is where queue managers live: a system with an installation of IBM MQ.
 type Site struct {
 	// Disk holds every file, by names relative to Root.
-	Disk disk.FS
+	Disk fsys.FS
 	// Root is the real folder that the disk stands for: configuration files,
 	// LOGPATH and messages name files below it. Empty: names are absolute as
 	// on a system of its own.

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // State is what dspmq -o status shows of a queue manager (reference,
@@ -92,8 +92,8 @@ func parseState(content []byte) (kept, error) {
 
 // readState reads the file; one that is not there is that of a queue manager
 // that has crashed.
-func readState(d disk.FS, name string) (kept, error) {
-	content, err := disk.ReadAll(d, name)
+func readState(d fsys.FS, name string) (kept, error) {
+	content, err := fsys.ReadAll(d, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return kept{Format: format, State: EndedUnexpectedly}, nil
 	}
@@ -144,7 +144,7 @@ func (m *Manager) save(name string, value any) error {
 // write gives a file a new content as a whole.
 func (m *Manager) write(name string, content []byte) error {
 	if m.site.NoSync {
-		return disk.ReplaceNoSync(m.site.Disk, name, content)
+		return fsys.ReplaceNoSync(m.site.Disk, name, content)
 	}
-	return disk.Replace(m.site.Disk, name, content)
+	return fsys.Replace(m.site.Disk, name, content)
 }

@@ -15,8 +15,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 // tester is what *testing.T and *rapid.T have in common.
@@ -58,7 +58,7 @@ type station struct {
 	clock *clock
 	site  Site
 	m     *Manager
-	crash *crashdisk.Disk // nil: real files
+	crash *crashtest.Disk // nil: real files
 	root  string          // of real files
 }
 
@@ -90,7 +90,7 @@ func inMemory(t *testing.T, spec Spec) *station {
 // onCrashDisk makes one on a disk that can crash.
 func onCrashDisk(ctx context.Context, t tester, spec Spec) *station {
 	t.Helper()
-	d := crashdisk.New()
+	d := crashtest.New()
 	s := &station{tester: t, ctx: ctx, clock: newClock(), crash: d}
 	s.site = Site{Disk: d, Now: s.clock.read, Host: "lnx1"}
 	s.create(spec)
@@ -219,7 +219,7 @@ var message = regexp.MustCompile(`(?m)^AMQ\d{4}[IWEST]?: .*(\n.+)*`)
 // errorLog gives the messages of AMQERR01.LOG, each in one line.
 func (s *station) errorLog() []string {
 	s.Helper()
-	content, err := disk.ReadAll(s.site.Disk, s.m.path("errors/AMQERR01.LOG"))
+	content, err := fsys.ReadAll(s.site.Disk, s.m.path("errors/AMQERR01.LOG"))
 	s.must(err)
 	var all []string
 	for _, m := range message.FindAllString(string(content), -1) {
@@ -299,14 +299,14 @@ func restoreTree(t *testing.T, copied, to string) {
 
 // failAfter lets the power fail after so many operations, and notes that it
 // did.
-func failAfter(n int, count *int, done *bool) func(crashdisk.Op) error {
-	return func(op crashdisk.Op) error {
-		if op.Kind == crashdisk.Open || op.Kind == crashdisk.Read {
+func failAfter(n int, count *int, done *bool) func(crashtest.Op) error {
+	return func(op crashtest.Op) error {
+		if op.Kind == crashtest.Open || op.Kind == crashtest.Read {
 			return nil
 		}
 		if *count++; *count > n {
 			*done = false
-			return crashdisk.ErrPower
+			return crashtest.ErrPower
 		}
 		return nil
 	}
@@ -314,5 +314,5 @@ func failAfter(n int, count *int, done *bool) func(crashdisk.Op) error {
 
 // siteAt is a system of a release on real files.
 func siteAt(root string, c *clock, release string) Site {
-	return Site{Disk: disk.NoSync(disk.At(root)), Root: root, Now: c.read, NoSync: true, Stat: StatBelow(root), Host: "lnx1", Release: release}
+	return Site{Disk: fsys.NoSync(fsys.At(root)), Root: root, Now: c.read, NoSync: true, Stat: StatBelow(root), Host: "lnx1", Release: release}
 }

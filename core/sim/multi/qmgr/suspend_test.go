@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Between two commands of the simulator the queue manager is not in memory, and
@@ -33,7 +33,7 @@ func TestSuspendAndResume(t *testing.T) {
 			s.must(s.m.Suspend(s.ctx))
 
 			looking := s.site
-			looking.Disk = disk.ReadOnly(s.site.Disk)
+			looking.Disk = fsys.ReadOnly(s.site.Disk)
 			m, err := Open(looking, s.m.Name(), s.m.DataDir())
 			s.must(err)
 			got := []any{m.Status(), m.Connections(), m.Transactions(), m.QueueStatus(), m.Objects(), m.Attributes()}

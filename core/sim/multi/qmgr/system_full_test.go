@@ -8,7 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/quota"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // The file system of a linear log is full: AMQ6708, what there is can be
@@ -17,7 +17,7 @@ import (
 func TestFileSystemOfTheLogFull(t *testing.T) {
 	s := &station{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	s.site = siteAt(s.root, s.clock, "")
-	system := quota.New(disk.NoSync(disk.At(s.root)), "var/mqm/log", 0)
+	system := quota.New(fsys.NoSync(fsys.At(s.root)), "var/mqm/log", 0)
 	s.site.Disk = system
 	s.create(Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}})
 	t.Cleanup(s.halt)
@@ -71,7 +71,7 @@ func TestFileSystemOfTheLogFull(t *testing.T) {
 func TestFileSystemsAreTold(t *testing.T) {
 	s := &station{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	s.site = siteAt(s.root, s.clock, "")
-	system := quota.New(disk.NoSync(disk.At(s.root)), "var/mqm", 100<<20)
+	system := quota.New(fsys.NoSync(fsys.At(s.root)), "var/mqm", 100<<20)
 	s.site.Disk = system
 	s.create(Spec{Log: small(extents.Linear, extents.Manual)})
 	t.Cleanup(s.halt)

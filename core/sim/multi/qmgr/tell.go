@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/mqhk/mqhk/core/mqini"
+	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // view is all that is shown of a queue manager that runs. That of a suspended
@@ -65,7 +65,7 @@ func (m *Manager) view() *view {
 
 // readView reads the view of a suspension.
 func (m *Manager) readView() (*view, error) {
-	content, err := disk.ReadAll(m.disk(), m.path(suspendedStateFile))
+	content, err := fsys.ReadAll(m.disk(), m.path(suspendedStateFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil //nolint:nilnil // nothing is shown of a suspension that lost its file
 	}

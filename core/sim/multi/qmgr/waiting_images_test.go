@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/quota"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // An automatic image is a target (reference, Multiplatforms 1.3 item 14): where
@@ -92,7 +92,7 @@ func TestLongMessageInManySmallExtents(t *testing.T) {
 func TestNoRoomForTheErrorLog(t *testing.T) {
 	s := &station{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	s.site = siteAt(s.root, s.clock, "")
-	system := quota.New(disk.NoSync(disk.At(s.root)), "var/mqm", 0)
+	system := quota.New(fsys.NoSync(fsys.At(s.root)), "var/mqm", 0)
 	s.site.Disk = system
 	s.create(Spec{Log: small(extents.Linear, extents.Manual)})
 	t.Cleanup(s.halt)
@@ -124,7 +124,7 @@ func TestNoRoomForTheErrorLog(t *testing.T) {
 func TestEndOnAFullFileSystem(t *testing.T) {
 	s := &station{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	s.site = siteAt(s.root, s.clock, "")
-	system := quota.New(disk.NoSync(disk.At(s.root)), "var/mqm", 0)
+	system := quota.New(fsys.NoSync(fsys.At(s.root)), "var/mqm", 0)
 	s.site.Disk = system
 	s.create(Spec{Log: small(extents.Linear, extents.Manual)})
 	t.Cleanup(s.halt)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr/ledger"
+	"github.com/mqhk/mqhk/internal/testutil/xarm"
 )
 
 var errDied = errors.New("everything has died")
@@ -18,7 +18,7 @@ var errDied = errors.New("everything has died")
 // bank is a queue manager with a resource manager.
 type bank struct {
 	*station
-	ledger *ledger.Ledger
+	ledger *xarm.Ledger
 }
 
 func newBank(t *testing.T, kind extents.Kind) *bank {
@@ -40,7 +40,7 @@ func newBank(t *testing.T, kind extents.Kind) *bank {
 func (b *bank) connect() {
 	b.Helper()
 	var err error
-	b.ledger, err = ledger.Open(b.crash, "bank.json", "BANK")
+	b.ledger, err = xarm.Open(b.crash, "bank.json", "BANK")
 	b.must(err)
 	b.must(b.m.Connect(b.ctx, b.ledger))
 }
@@ -103,7 +103,7 @@ func TestGlobalUnits(t *testing.T) {
 		if _, err := b.m.BeginGlobal(b.ctx, "PAY", "NOBODY"); !errors.Is(err, ErrResource) {
 			t.Error(err)
 		}
-		stranger, err := ledger.Open(b.crash, "stranger", "STRANGER")
+		stranger, err := xarm.Open(b.crash, "stranger", "STRANGER")
 		b.must(err)
 		b.refuses(b.m.Connect(b.ctx, stranger), ErrResource)
 	}
@@ -260,7 +260,7 @@ func TestOutsideCoordinator(t *testing.T) {
 
 // absent is a ledger that may be away.
 type absent struct {
-	*ledger.Ledger
+	*xarm.Ledger
 	gone, refuses bool
 }
 

@@ -3,24 +3,24 @@ package quota
 import (
 	"path"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-var _ disk.FS = (*Disk)(nil)
+var _ fsys.FS = (*Disk)(nil)
 
 // Create makes an empty file.
-func (d *Disk) Create(name string) (disk.File, error) {
+func (d *Disk) Create(name string) (fsys.File, error) {
 	d.know(path.Dir(name))
 	return d.file(name, d.disk.Create)
 }
 
 // Open opens a file for reading.
-func (d *Disk) Open(name string) (disk.File, error) { return d.disk.Open(name) }
+func (d *Disk) Open(name string) (fsys.File, error) { return d.disk.Open(name) }
 
 // OpenWrite opens a file for reading and writing.
-func (d *Disk) OpenWrite(name string) (disk.File, error) { return d.file(name, d.disk.OpenWrite) }
+func (d *Disk) OpenWrite(name string) (fsys.File, error) { return d.file(name, d.disk.OpenWrite) }
 
-func (d *Disk) file(name string, open func(string) (disk.File, error)) (disk.File, error) {
+func (d *Disk) file(name string, open func(string) (fsys.File, error)) (fsys.File, error) {
 	f, err := open(name)
 	if err != nil || !d.holds(name) {
 		return f, err
@@ -68,7 +68,7 @@ func (d *Disk) SyncDir(dir string) error { return d.disk.SyncDir(dir) }
 
 // file is an open file whose growth is counted.
 type file struct {
-	disk.File
+	fsys.File
 	disk *Disk
 	name string
 }

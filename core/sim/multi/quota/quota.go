@@ -8,13 +8,13 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Disk is a disk of which a folder, with all below, is a file system of limited
 // size.
 type Disk struct {
-	disk   disk.FS
+	disk   fsys.FS
 	folder string
 	apart  func(name string) bool // files that take nothing; nil: all take what they are long
 
@@ -27,7 +27,7 @@ type Disk struct {
 
 // New makes a folder of a disk a file system of a size in bytes; zero: without
 // a limit. What is in it already counts.
-func New(d disk.FS, folder string, size int64) *Disk {
+func New(d fsys.FS, folder string, size int64) *Disk {
 	folder = path.Clean(folder)
 	return &Disk{disk: d, folder: folder, size: size, folders: map[string]bool{folder: true}}
 }

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/sim/multi/quota"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 func must(t *testing.T, err error) {
@@ -20,7 +20,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func write(d disk.FS, name string, n int) error {
+func write(d fsys.FS, name string, n int) error {
 	f, err := d.OpenWrite(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		f, err = d.Create(name)
@@ -41,8 +41,8 @@ func used(t *testing.T, d *quota.Disk, want int64) {
 }
 
 // disks are the real file system and one in memory that lists no folders.
-func disks(t *testing.T) map[string]disk.FS {
-	return map[string]disk.FS{"real": disk.At(t.TempDir()), "memory": crashdisk.New()}
+func disks(t *testing.T) map[string]fsys.FS {
+	return map[string]fsys.FS{"real": fsys.At(t.TempDir()), "memory": crashtest.New()}
 }
 
 func TestFull(t *testing.T) {
@@ -93,7 +93,7 @@ func TestFull(t *testing.T) {
 // What a person removes is free again, though nobody has told.
 func TestRemovedByHand(t *testing.T) {
 	root := t.TempDir()
-	d := quota.New(disk.At(root), ".", 100)
+	d := quota.New(fsys.At(root), ".", 100)
 	must(t, errors.Join(d.MkdirAll("x"), write(d, "x/a", 100)))
 	must(t, os.Remove(filepath.Join(root, "x", "a")))
 	must(t, write(d, "x/b", 100))
@@ -101,7 +101,7 @@ func TestRemovedByHand(t *testing.T) {
 }
 
 func TestSpaceOfTwoFileSystems(t *testing.T) {
-	d := crashdisk.New()
+	d := crashtest.New()
 	logs := quota.New(d, "var/log", 500)
 	all := quota.New(logs, "var/data", 300)
 	must(t, errors.Join(write(all, "var/log/a", 50), write(all, "var/data/b", 20)))
@@ -121,7 +121,7 @@ func TestSpaceOfTwoFileSystems(t *testing.T) {
 
 // What takes nothing is not counted, and never refused.
 func TestExcepted(t *testing.T) {
-	d := quota.New(disk.At(t.TempDir()), "var", 100)
+	d := quota.New(fsys.At(t.TempDir()), "var", 100)
 	d.Except(func(name string) bool { return filepath.Ext(name) == ".sim" })
 	must(t, errors.Join(d.MkdirAll("var/x"), write(d, "var/x/a", 60), write(d, "var/x/b.sim", 5000)))
 	used(t, d, 60)

@@ -3,7 +3,7 @@ package runmqsc
 import (
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
 	"github.com/mqhk/mqhk/core/sim/multi/level"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"

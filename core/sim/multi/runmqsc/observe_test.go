@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
@@ -18,34 +18,34 @@ import (
 // asker answers what a run asks, by runmqsc and the files of the station.
 type asker struct{ *station }
 
-func (a asker) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
-	answer := observe.Answer{At: a.at}
+func (a asker) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	answer := mq.Answer{At: a.at}
 	var err error
 	switch {
-	case q.Language == observe.MQSC:
+	case q.Language == mq.MQSC:
 		out, code := Run(a.Context(), a.m, "QM1", []byte(q.Text+"\nend\n"))
 		if answer.Body = out; code != AllDone {
-			return observe.Answer{}, &observe.Failed{Question: q, Body: out}
+			return mq.Answer{}, &mq.Failed{Question: q, Body: out}
 		}
 		return answer, nil
-	case q.Language == observe.CTL && strings.HasPrefix(q.Text, "dspmq "):
+	case q.Language == mq.CTL && strings.HasPrefix(q.Text, "dspmq "):
 		answer.Body = []byte("QMNAME(QM1)                                               STATUS(Running)\n    INSTANCE(h1) MODE(Active)\n")
 		return answer, nil
-	case q.Language == observe.File && q.Text == "/var/mqm/mqs.ini":
+	case q.Language == mq.File && q.Text == "/var/mqm/mqs.ini":
 		answer.Body = []byte("QueueManager:\n   Name=QM1\n   Prefix=" + a.root + "/var/mqm\n   Directory=QM1\n   InstallationName=Installation1\n")
 		return answer, nil
-	case q.Language == observe.File:
+	case q.Language == mq.File:
 		if answer.Body, err = os.ReadFile(q.Text); err == nil {
 			return answer, nil
 		}
-	case q.Language == observe.LogDir:
+	case q.Language == mq.LogDir:
 		if answer.Body, err = listing(q.Text); err == nil {
 			return answer, nil
 		}
 	case q.Language.OfHost():
 		return answer, nil
 	}
-	return observe.Answer{}, &observe.NotAnswered{Question: q}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
 // listing lists a folder as the queue manager's own user has it.
@@ -80,7 +80,7 @@ func TestReadExtents(t *testing.T) {
 		_, err := s.m.Image(t.Context(), qmgr.Selection{Type: "all", Name: "*"})
 		s.must(err)
 		s.must(s.m.Checkpoint(t.Context()))
-		facts, err := multi.ReadExtents(t.Context(), asker{s}, observe.Target{Name: "QM1", Platform: observe.Multiplatforms})
+		facts, err := multi.ReadExtents(t.Context(), asker{s}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 		s.must(err)
 		status := s.m.Status()
 		if log := facts.Log; log.Type != multi.Linear || log.Management != multi.Manual || log.Current != status.CurrLog || log.Restart != status.RecLog || log.Media != status.MediaLog {

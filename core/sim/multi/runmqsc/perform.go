@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
 	"github.com/mqhk/mqhk/core/sim/multi/level"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"

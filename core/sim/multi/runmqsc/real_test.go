@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // station is a real queue manager, QM1, on a disk of its own.
@@ -30,7 +30,7 @@ func newStation(t *testing.T, release string, log extents.Settings) *station {
 	t.Helper()
 	s := &station{T: t, root: t.TempDir(), at: now}
 	s.site = qmgr.Site{
-		Disk: disk.NoSync(disk.At(s.root)), Root: s.root, NoSync: true, Host: "h1", Release: release,
+		Disk: fsys.NoSync(fsys.At(s.root)), Root: s.root, NoSync: true, Host: "h1", Release: release,
 		Now: func() time.Time { s.at = s.at.Add(time.Millisecond); return s.at },
 	}
 	m, err := qmgr.Create(t.Context(), s.site, qmgr.Spec{Name: "QM1", Log: log, DeadQ: "SYSTEM.DEAD.LETTER.QUEUE"})

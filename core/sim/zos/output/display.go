@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
@@ -230,12 +230,12 @@ func number(n zos.Number) string    { return withUnit(n, 1, "") }
 func percent(n zos.Number) string   { return withUnit(n, 1, "%") }
 func kilobytes(n zos.Number) string { return withUnit(n, 1<<10, "K") }
 
-func formatStamp(at observe.Stamp, layout string) string {
+func formatStamp(at mq.Stamp, layout string) string {
 	if at.IsZero() {
 		return ""
 	}
 	return at.Format(layout)
 }
 
-func date(at observe.Stamp) string      { return formatStamp(at, time.DateOnly) }
-func timeOfDay(at observe.Stamp) string { return formatStamp(at, "15.04.05") }
+func date(at mq.Stamp) string      { return formatStamp(at, time.DateOnly) }
+func timeOfDay(at mq.Stamp) string { return formatStamp(at, "15.04.05") }

@@ -11,10 +11,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/mqhk/mqhk/core/bsds"
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/mqsc"
-	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -23,7 +23,7 @@ import (
 const formatted = zos.Everything &^ (zos.Allocations | zos.Notes | zos.Holds | zos.History)
 
 // example returns the facts of examples/qsg1.mqt.
-func example(t *testing.T) (zos.Group, observe.Target) {
+func example(t *testing.T) (zos.Group, mq.Target) {
 	t.Helper()
 	file, err := os.Open("../../../../examples/qsg1.mqt")
 	if err != nil {
@@ -59,13 +59,13 @@ type printer struct {
 	console bool
 }
 
-func (p printer) Ask(_ context.Context, q observe.Question) (observe.Answer, error) {
+func (p printer) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	g := p.group
 	var lines []string
 	switch q.Language {
-	case observe.MQSC:
+	case mq.MQSC:
 		lines = p.display(parse(p.t, q.Text))
-	case observe.IDCAMS:
+	case mq.IDCAMS:
 		var catalog idcams.Listing
 		for _, m := range g.Members {
 			catalog.NonVSAM = append(catalog.NonVSAM, m.Archives.NonVSAM...)
@@ -74,15 +74,15 @@ func (p printer) Ask(_ context.Context, q observe.Question) (observe.Answer, err
 			catalog.Clusters = append(catalog.Clusters, *d.Catalog)
 		}
 		lines = output.Listcat(catalog, q.Text, g.Observed)
-	case observe.DB2:
+	case mq.DB2:
 		lines = output.BackupTable(g.Name, g.Repository)
-	case observe.Syslog:
+	case mq.Syslog:
 		lines = output.Syslog(slices.DeleteFunc(slices.Clone(g.Log), func(e zos.Event) bool { return e.Member != q.QueueManager }))
 	default:
 		m, _ := g.Member(q.QueueManager)
 		lines = []string{m.BSDS.String()}
 	}
-	return observe.Answer{At: g.Observed, Body: []byte(strings.Join(lines, "\n"))}, nil
+	return mq.Answer{At: g.Observed, Body: []byte(strings.Join(lines, "\n"))}, nil
 }
 
 func (p printer) display(cmd mqsc.Command) []string {
@@ -116,7 +116,7 @@ func TestParsersReadBackTheSameFacts(t *testing.T) {
 			t.Fatal(err)
 		}
 		diff := cmp.Diff(want, got, cmpopts.EquateComparable(bsds.RBA{}, bsds.LRSN{}), cmpopts.EquateEmpty(),
-			cmp.Comparer(func(a, b observe.Stamp) bool { return a.Equal(b.Time) }),
+			cmp.Comparer(func(a, b mq.Stamp) bool { return a.Equal(b.Time) }),
 			cmpopts.SortSlices(func(a, b idcams.NonVSAM) bool { return a.Name < b.Name }),
 			cmp.FilterPath(func(p cmp.Path) bool { return p.Last().String() == ".Line" }, cmp.Ignore()))
 		if diff != "" {

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
 // Reply is one member's reply to a command.

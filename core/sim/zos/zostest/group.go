@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Size describes a group. Zero values select the defaults.
@@ -95,7 +95,7 @@ func simulate(size Size) (zos.Group, error) {
 		spec.Members = append(spec.Members, memberName(i))
 	}
 	s := scenario{now: Now.Add(-time.Duration(size.Archives+1) * time.Hour)}
-	s.group, err = simzos.Create(simzos.Options{Disk: disk.NoSync(disk.At(dir)), Now: func() time.Time { return s.now }}, spec)
+	s.group, err = simzos.Create(simzos.Options{Disk: fsys.NoSync(fsys.At(dir)), Now: func() time.Time { return s.now }}, spec)
 	if err != nil {
 		return zos.Group{}, err
 	}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/zos"
-	"github.com/mqhk/mqhk/core/wal/crashdisk"
-	"github.com/mqhk/mqhk/core/wal/disk"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
 var (
@@ -36,7 +36,7 @@ type PageSetBackup struct {
 // History is a group on a simulated disk, with its model.
 type History struct {
 	Group *zos.Group
-	Disk  *crashdisk.Disk
+	Disk  *crashtest.Disk
 	Now   time.Time
 	// PageSetBackups are sorted oldest first. Verify restores from the newest two.
 	PageSetBackups []PageSetBackup
@@ -53,7 +53,7 @@ type History struct {
 // New creates group QSG1 with small logs, so that a few steps fill several.
 func New(tb testing.TB, r *rand.Rand) *History {
 	tb.Helper()
-	h := &History{Disk: crashdisk.New(), Now: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), t: tb, rand: r, model: newModel(), powerOK: true}
+	h := &History{Disk: crashtest.New(), Now: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), t: tb, rand: r, model: newModel(), powerOK: true}
 	h.getPercent = 25 + r.IntN(40)
 	var err error
 	h.Group, err = zos.Create(h.options(), zos.Spec{
@@ -187,8 +187,8 @@ func (h *History) reopen() {
 // only the process dies, or the disk also loses any part of its unsynced data.
 func (h *History) powerFailure() {
 	h.t.Helper()
-	fail := crashdisk.FailAfter(h.rand.IntN(60), crashdisk.ErrPower)
-	h.Disk.Fault(func(op crashdisk.Op) error {
+	fail := crashtest.FailAfter(h.rand.IntN(60), crashtest.ErrPower)
+	h.Disk.Fault(func(op crashtest.Op) error {
 		err := fail(op)
 		h.powerOK = h.powerOK && err == nil
 		return err
@@ -212,7 +212,7 @@ func (h *History) backUpPageSets() {
 	h.t.Helper()
 	b := PageSetBackup{At: h.Now, RestartRBA: map[string]uint64{}, content: map[string][]byte{}}
 	for _, m := range h.Group.Status().Members {
-		content, err := disk.ReadAll(h.Disk, pageSetFile(m.Name))
+		content, err := fsys.ReadAll(h.Disk, pageSetFile(m.Name))
 		if h.check(err); err != nil || !h.Group.Active(m.Name) {
 			return
 		}

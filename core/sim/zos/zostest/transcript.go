@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/idcams"
-	"github.com/mqhk/mqhk/core/mqsc"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )

@@ -1,0 +1,2 @@
+// Package classify decides whether a command displays, changes or deletes something.
+package classify

@@ -1,3 +1,0 @@
-package errlog
-
-import _ "github.com/mqhk/mqhk/internal/testrun" // seeds rapid

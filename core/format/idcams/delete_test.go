@@ -1,0 +1,70 @@
+package idcams_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/format/idcams"
+)
+
+func TestDelete(t *testing.T) {
+	for migrated, want := range map[bool]string{false: "DELETE 'QMA1.ARC1.A0000006' NONVSAM NOPURGE", true: "DELETE 'QMA1.ARC1.A0000006' NOPURGE"} {
+		if got, err := idcams.Delete("QMA1.ARC1.A0000006", migrated); err != nil || got != want {
+			t.Errorf("got %q, %v", got, err)
+		}
+	}
+}
+
+func TestDeleteRefuses(t *testing.T) {
+	for what, name := range map[string]string{
+		"nothing":                "",
+		"generic":                "A.*",
+		"generic in a qualifier": "A.A%",
+		"an apostrophe":          "A.A' PURGE",
+		"two names":              "A.A B.B",
+		"a second line":          "A.A\nDELETE B",
+		"a member":               "A.A(B)",
+		"small letters":          "a.a1",
+		"45 characters":          strings.Repeat("AAAAAAAA.", 4) + "AAAAAAA.A",
+		"an empty qualifier":     "A..B",
+		"a digit first":          "A.1B",
+	} {
+		if got, err := idcams.Delete(name, false); got != "" || !errors.As(err, new(*idcams.NameError)) {
+			t.Errorf("%s: got %q, %v", what, got, err)
+		}
+	}
+}
+
+// Every statement is one line that access method services reads whole, deletes
+// one data set that is not VSAM, and ends no retention.
+func TestDeletesAreHarmless(t *testing.T) {
+	qualifier := rapid.StringMatching(`[A-Z@#$][A-Z0-9@#$-]{0,7}`)
+	rapid.Check(t, func(t *rapid.T) {
+		name := strings.Join(rapid.SliceOfN(qualifier, 1, 5).Draw(t, "name"), ".")
+		got, err := idcams.Delete(name, false)
+		if len(name) > 44 {
+			if err == nil {
+				t.Fatal("too long a name was taken")
+			}
+			return
+		}
+		if err != nil || len(got) > 71 || got != "DELETE '"+name+"' NONVSAM NOPURGE" {
+			t.Fatalf("got %q, %v", got, err)
+		}
+	})
+}
+
+func FuzzQuote(f *testing.F) {
+	for _, name := range []string{"", "A.B", "A'B", "QMA1.ARC1.A0000006", "A.*"} {
+		f.Add(name)
+	}
+	f.Fuzz(func(t *testing.T, name string) {
+		quoted, err := idcams.Quote(name)
+		if err == nil && (quoted != "'"+name+"'" || strings.ContainsAny(name, "'*%() \n\r\t;/&")) {
+			t.Fatalf("%q was quoted as %s", name, quoted)
+		}
+	})
+}

@@ -1,0 +1,3 @@
+package idcams_test
+
+import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

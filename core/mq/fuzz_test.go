@@ -1,0 +1,91 @@
+package mq
+
+import (
+	"bytes"
+	"encoding/csv"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+)
+
+func FuzzReadTable(f *testing.F) {
+	f.Add([]byte("JOURNAL_RECEIVER_NAME,ATTACH_TIMESTAMP,SIZE\nAMQA000008,2026-05-27-13.59.00.000000,1024\nAMQA000009,,\n"))
+	f.Add([]byte("A,B\n\"1,\n2\",3\n"))
+	f.Add([]byte("\xef\xbb\xbfA\r\n"))
+	f.Add([]byte("A,B\n 1 ,\t2\r\n\r\n\r\r\n"))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		table, err := ReadTable(body)
+		if err != nil {
+			return
+		}
+		sameCSV(t, body, table)
+		last := 0
+		for _, row := range table.Rows() {
+			if row.Line <= last {
+				t.Errorf("line %d after %d", row.Line, last)
+			}
+			last = row.Line
+			for column := range table.columns {
+				row.Text(column)
+			}
+		}
+	})
+}
+
+// sameCSV compares a table with what encoding/csv reads of it.
+func sameCSV(t *testing.T, body []byte, table *Table) {
+	t.Helper()
+	reader := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(body, byteOrderMark)))
+	reader.TrimLeadingSpace = true
+	all, err := reader.ReadAll()
+	if err != nil {
+		t.Fatalf("it is no CSV: %v", err)
+	}
+	var got [][]string
+	for _, row := range table.Rows() {
+		cells := make([]string, len(table.columns))
+		for _, i := range table.columns {
+			cells[i] = table.cell(row.index, i)
+		}
+		got = append(got, cells)
+	}
+	if diff := cmp.Diff(all[1:], got, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("-csv +got\n%s", diff)
+	}
+	columns := slices.Sorted(maps.Keys(table.columns))
+	i := 0
+	for line, cells := range table.Cells(append(columns, "NONE")...) {
+		row := table.Rows()[i]
+		for k, column := range columns {
+			if cells[k] != row.Text(column) || line != row.Line {
+				t.Errorf("row %d, %s: got %q in line %d, want %q in line %d", i, column, cells[k], line, row.Text(column), row.Line)
+			}
+		}
+		i++
+	}
+	if i != len(got) {
+		t.Errorf("got the cells of %d rows, want %d", i, len(got))
+	}
+}
+
+func FuzzParseStamp(f *testing.F) {
+	for _, text := range []string{"2026-05-27-13.59.00.000000", "20260527140535123", "1260527140535", "19991231235959999", "0000000000000", "2026-05-27T13:59:00,5", ""} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		stamp, err := ParseStamp(text)
+		if err != nil {
+			if !stamp.IsZero() {
+				t.Errorf("%q: an error and %v", text, stamp)
+			}
+			return
+		}
+		again, err := ParseStamp(stamp.Format("2006-01-02-15.04.05.000000000"))
+		if err != nil || !again.Equal(stamp.Time) {
+			t.Errorf("%q is %v, read again %v, %v", text, stamp.Time, again.Time, err)
+		}
+	})
+}

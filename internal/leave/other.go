@@ -1,5 +1,0 @@
-//go:build !race || !linux
-
-package leave
-
-func atOnce(int) {}
