@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -296,7 +297,7 @@ timezone = "UTC"`)
 	s := &station{}
 	night(t, tasks, s, func(t *testing.T, book *ledger.Ledger) {
 		var l log
-		a := &Agent{Tasks: tasks, Ledger: book, Log: l.logger(), Run: func(ctx context.Context, f Firing) (ledger.Record, error) {
+		a := &Agent{Tasks: tasks, Ledger: book, Log: l.logger(), Run: func(ctx context.Context, f Firing) (record.Record, error) {
 			if strings.HasSuffix(f.Key, "T01:00") {
 				panic("no such queue manager")
 			}

@@ -1,7 +1,7 @@
 package agent
 
 import (
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -15,7 +15,7 @@ type Deeds struct {
 
 // DeedsOf adds up what a run did on all targets. Of a plan it is nothing but
 // the deletes that were planned.
-func DeedsOf(record ledger.Record) Deeds {
+func DeedsOf(record record.Record) Deeds {
 	var d Deeds
 	for _, t := range record.Targets {
 		for _, a := range t.Actions {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
@@ -26,7 +27,7 @@ type Firing struct {
 //
 // When ctx ends it finishes the action it is at, records the run, and returns.
 // A claim that it leaves behind, as it died, lasts [Lease].
-type Runner func(ctx context.Context, firing Firing) (ledger.Record, error)
+type Runner func(ctx context.Context, firing Firing) (record.Record, error)
 
 // Lease is how long a claim lasts without a sign of life of who has it.
 const Lease = 2 * time.Minute
@@ -55,6 +56,6 @@ func (t Task) firing(due schedule.Due, now time.Time) Firing {
 
 // busy gives what a run left to others who were not at this very firing, or
 // have not ended it.
-func busy(record ledger.Record) []ledger.Skipped {
-	return slices.DeleteFunc(slices.Clone(record.Run.Skipped), func(s ledger.Skipped) bool { return s.Fired })
+func busy(rec record.Record) []record.Skipped {
+	return slices.DeleteFunc(slices.Clone(rec.Run.Skipped), func(s record.Skipped) bool { return s.Fired })
 }

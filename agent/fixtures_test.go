@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
@@ -82,9 +83,9 @@ type station struct {
 	runs []string // "02T01:30:00 KEY late 4h0m0s made up 3"
 }
 
-func (s *station) run(ctx context.Context, f Firing) (ledger.Record, error) {
-	record := ledger.Record{Schema: ledger.Schema}
-	record.Run.ID, record.Run.Key, record.Run.Outcome = s.name+f.Key, f.Key, run.LeftAlone
+func (s *station) run(ctx context.Context, f Firing) (record.Record, error) {
+	rec := record.Record{Schema: record.Schema}
+	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = s.name+f.Key, f.Key, run.LeftAlone
 	var leases []*ledger.Lease
 	for _, target := range f.Task.Targets {
 		lease, err := s.book.Claim(context.WithoutCancel(ctx), ledger.Firing{
@@ -93,31 +94,31 @@ func (s *station) run(ctx context.Context, f Firing) (ledger.Record, error) {
 		var held *ledger.Held
 		switch {
 		case errors.As(err, &held):
-			record.Run.Skipped = append(record.Run.Skipped, ledger.Skipped{Target: target.Name, Task: f.Task.Name(), Why: held.Error()})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: f.Task.Name(), Why: held.Error()})
 		case errors.Is(err, ledger.ErrFired):
-			record.Run.Skipped = append(record.Run.Skipped, ledger.Skipped{Target: target.Name, Task: f.Task.Name(), Why: err.Error(), Fired: true})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: target.Name, Task: f.Task.Name(), Why: err.Error(), Fired: true})
 		case err != nil:
-			return record, err
+			return rec, err
 		default:
 			leases = append(leases, lease)
-			record.Targets = append(record.Targets, ledger.Target{Name: target.Name})
+			rec.Targets = append(rec.Targets, record.Target{Name: target.Name})
 		}
 	}
 	if len(leases) == 0 {
-		return record, nil
+		return rec, nil
 	}
-	record.Run.Outcome = run.Planned
+	rec.Run.Outcome = run.Planned
 	s.note(f)
 	err := s.work(ctx)
 	for _, lease := range leases {
 		if s.leave {
 			break
 		}
-		if err := lease.Release(context.WithoutCancel(ctx), record.Run.Outcome); err != nil {
-			return record, err
+		if err := lease.Release(context.WithoutCancel(ctx), rec.Run.Outcome); err != nil {
+			return rec, err
 		}
 	}
-	return record, err
+	return rec, err
 }
 
 // work takes its time, or until the run is to stop.

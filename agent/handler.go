@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
@@ -75,8 +76,8 @@ func (h *handler) Fire(ctx context.Context, due schedule.Due) {
 		return
 	}
 	defer unlock()
-	record := h.once(ctx, f)
-	if h.worthWaiting(ctx, f, record) {
+	rec := h.once(ctx, f)
+	if h.worthWaiting(ctx, f, rec) {
 		h.Log.Info("waits once for a claim to run out: who has it may be dead", append(f.Task.keys(), "key", f.Key, "dur", Lease)...)
 		select {
 		case <-ctx.Done():
@@ -84,9 +85,9 @@ func (h *handler) Fire(ctx context.Context, due schedule.Due) {
 		case <-h.Clock.After(Lease + time.Second):
 		}
 		f = f.Task.firing(due, h.Clock.Now())
-		record = h.once(ctx, f)
+		rec = h.once(ctx, f)
 	}
-	h.unclaimed(ctx, f, record)
+	h.unclaimed(ctx, f, rec)
 }
 
 // lockTargets waits until no other task of this agent applies on the targets of
@@ -120,18 +121,18 @@ func (h *handler) lockTargets(ctx context.Context, t Task) (unlock func(), err e
 }
 
 // once does a run within its time and says in the log how it ended.
-func (h *handler) once(ctx context.Context, f Firing) ledger.Record {
+func (h *handler) once(ctx context.Context, f Firing) record.Record {
 	limit := f.Task.Schedule.Timeout
 	timed, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the schedule gives a run %s, and they are over", limit))
 	defer cancel()
 	begun := h.Clock.Now()
-	record, err := h.Run(timed, f)
+	rec, err := h.Run(timed, f)
 	took := h.Clock.Now().Sub(begun)
 	if timed.Err() != nil && errors.Is(err, timed.Err()) {
 		err = fmt.Errorf("%w: %w", err, context.Cause(timed))
 	}
-	h.outcome(ctx, f, ending{record, err, took, ctx.Err() != nil})
-	return record
+	h.outcome(ctx, f, ending{rec, err, took, ctx.Err() != nil})
+	return rec
 }
 
 // worthWaiting tells whether a firing is to be tried again when the claims of
@@ -140,9 +141,9 @@ func (h *handler) once(ctx context.Context, f Firing) ledger.Record {
 //
 // Not worth it: a firing on time that the ledger has come to know since the
 // agent started. Another agent is at it, or has seen it to be left out.
-func (h *handler) worthWaiting(ctx context.Context, f Firing, record ledger.Record) bool {
+func (h *handler) worthWaiting(ctx context.Context, f Firing, rec record.Record) bool {
 	late := f.Late > 0 || slices.Contains(h.begun[f.Task.Name()], f.Key)
-	return ctx.Err() == nil && slices.ContainsFunc(busy(record), func(s ledger.Skipped) bool {
+	return ctx.Err() == nil && slices.ContainsFunc(busy(rec), func(s record.Skipped) bool {
 		return late || !h.known(ctx, f, s.Target)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
@@ -81,7 +82,7 @@ func (h *handler) afterNotes(ctx context.Context, entry string) bool {
 // Where they ran this very firing the ledger knows it and nothing changes. A
 // run that failed before it claimed anything is not missed: an agent that
 // starts within catch_up_within tries it again.
-func (h *handler) unclaimed(ctx context.Context, f Firing, record ledger.Record) {
+func (h *handler) unclaimed(ctx context.Context, f Firing, record record.Record) {
 	for _, s := range busy(record) {
 		h.miss(ctx, f.Task, s.Target, f.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Why))
 	}

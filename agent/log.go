@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
 // ending is how a run ended.
 type ending struct {
-	record  ledger.Record
+	record  record.Record
 	err     error
 	took    time.Duration
 	stopped bool // the agent was told to stop meanwhile
@@ -48,7 +48,7 @@ func (e ending) outcome() string {
 
 // warnings gives the codes of a record's warnings, each once: they say why a
 // run did only a part.
-func warnings(record ledger.Record) string {
+func warnings(record record.Record) string {
 	var codes []string
 	for _, t := range record.Targets {
 		for _, f := range t.Findings {
@@ -88,7 +88,7 @@ func (h *handler) outcome(ctx context.Context, f Firing, e ending) {
 
 // particulars reports what went wrong on single targets, and what critical was
 // found there.
-func (h *handler) particulars(f Firing, record ledger.Record) {
+func (h *handler) particulars(f Firing, record record.Record) {
 	task := f.Task.Policy.Tasks[0]
 	of := func(target string) *slog.Logger {
 		return h.Log.With("policy", f.Task.Policy.Name, "target", target, "task", task.Name, "plugin", task.Plugin, "run", record.Run.ID)

@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.uber.org/goleak"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -62,7 +62,7 @@ policy "late" {
 	var l log
 	synctest.Test(t, func(t *testing.T) {
 		runs := endings()
-		a := &Agent{Tasks: tasks, Ledger: shelf{"ORDERS": {}, "STOCK": {}}, Log: l.logger(), Run: func(_ context.Context, f Firing) (ledger.Record, error) {
+		a := &Agent{Tasks: tasks, Ledger: shelf{"ORDERS": {}, "STOCK": {}}, Log: l.logger(), Run: func(_ context.Context, f Firing) (record.Record, error) {
 			end := runs[f.Key]
 			time.Sleep(1500 * time.Millisecond)
 			end.record.Run.ID = "run-of-" + f.Key
@@ -78,34 +78,34 @@ policy "late" {
 
 // endings are runs that end in all ways, by key.
 func endings() map[string]ending {
-	record := func(outcome string, targets ...ledger.Target) ledger.Record {
-		return ledger.Record{Run: ledger.Run{Outcome: outcome}, Targets: targets}
+	rec := func(outcome string, targets ...record.Target) record.Record {
+		return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}
 	}
-	lost := ledger.Target{Name: "ORDERS", Findings: []finding.Finding{
+	lost := record.Target{Name: "ORDERS", Findings: []finding.Finding{
 		{Severity: finding.Warning, Code: "not-saved", Text: "two receivers are not saved"},
 		{Severity: finding.Critical, Code: "receiver-lost", Text: "AMQA000007 is needed, and nowhere"},
 	}}
-	half := ledger.Target{Name: "ORDERS", Findings: []finding.Finding{{Severity: finding.Warning, Code: finding.FirstRun}},
-		Actions: []ledger.Action{
+	half := record.Target{Name: "ORDERS", Findings: []finding.Finding{{Severity: finding.Warning, Code: finding.FirstRun}},
+		Actions: []record.Action{
 			{Kind: "archive", Outcome: "done"}, {Kind: "delete", Outcome: "done"},
 			{Kind: "delete", Outcome: "done"}, {Kind: "delete", Outcome: "failed"},
 		},
-		ReadBack: &ledger.ReadBack{Deleted: 2, BytesFreed: 2 << 20},
+		ReadBack: &record.ReadBack{Deleted: 2, BytesFreed: 2 << 20},
 	}
-	held := record(run.LeftAlone)
-	held.Run.Skipped = []ledger.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "held by other@host", Fired: false}}
-	fired := record(run.LeftAlone)
-	fired.Run.Skipped = []ledger.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "this firing was run already", Fired: true}}
+	held := rec(run.LeftAlone)
+	held.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "held by other@host", Fired: false}}
+	fired := rec(run.LeftAlone)
+	fired.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "this firing was run already", Fired: true}}
 	return map[string]ending{
-		"2000-01-01T00:15:00Z": {record: record(run.Planned)},
-		"2000-01-01T00:30:00Z": {record: record(run.InPart, lost)},
-		"2000-01-01T00:45:00Z": {record: record(run.Failed, ledger.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
+		"2000-01-01T00:15:00Z": {record: rec(run.Planned)},
+		"2000-01-01T00:30:00Z": {record: rec(run.InPart, lost)},
+		"2000-01-01T00:45:00Z": {record: rec(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
 		"2000-01-01T01:00:00Z": {err: errors.New("starting plugin journal: no such file")},
 		"2000-01-01T01:15:00Z": {record: held},
 		"2000-01-01T01:30:00Z": {record: fired},
 		// It did all, and the ledger could not write that down: it is not done.
-		"2000-01-01T01:45:00Z": {record: record(run.Applied, ledger.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
+		"2000-01-01T01:45:00Z": {record: rec(run.Applied, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
 		// Applied: what was done stands beside it, and why it was only a part.
-		"2000-01-01T02:37": {record: record(run.InPart, half)},
+		"2000-01-01T02:37": {record: rec(run.InPart, half)},
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // Summary is a run in one line, with what became of its targets.
@@ -25,7 +27,7 @@ type TargetSummary struct {
 	Target, Task, Policy string
 	Observed             time.Time // by the target's own clock; zero: nothing was observed
 	Good                 bool      // all was done, or planned in a dry run, and nothing critical found
-	Totals               Totals
+	Totals               record.Totals
 }
 
 // Filter says which runs are asked for; its zero value is all.
@@ -105,20 +107,20 @@ func (l *Ledger) Begun(ctx context.Context, run string) (bool, error) {
 
 // Run gives the record of a run: all of it once it has finished, what was known
 // at its beginning before. ErrNoRun when there is none of this ID.
-func (l *Ledger) Run(ctx context.Context, id string) (Record, error) {
+func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	var body []byte
 	err := l.db.QueryRowContext(ctx, "SELECT t.body FROM run r JOIN trail t ON t.seq = max(r.begun, r.ended) WHERE r.id = ?", id).Scan(&body)
 	if errors.Is(err, sql.ErrNoRows) {
 		err = ErrNoRun
 	}
 	if err != nil {
-		return Record{}, fmt.Errorf("reading run %s: %w", id, explain(err))
+		return record.Record{}, fmt.Errorf("reading run %s: %w", id, explain(err))
 	}
-	record, err := unpackRecord(body)
+	rec, err := unpackRecord(body)
 	if err != nil {
-		return Record{}, fmt.Errorf("reading run %s: %w", id, err)
+		return record.Record{}, fmt.Errorf("reading run %s: %w", id, err)
 	}
-	return record, nil
+	return rec, nil
 }
 
 // summaries gives the runs that a query finds, with their targets.

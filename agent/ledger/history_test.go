@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -18,7 +19,7 @@ var night = time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
 
 // nights gives a ledger with a run each night; change may alter the record of
 // the nth.
-func nights(t *testing.T, n int, change func(int, *Record)) *Ledger {
+func nights(t *testing.T, n int, change func(int, *record.Record)) *Ledger {
 	t.Helper()
 	l := openAt(t, folder(t), Options{})
 	for i := range n {
@@ -26,7 +27,7 @@ func nights(t *testing.T, n int, change func(int, *Record)) *Ledger {
 		if change != nil {
 			change(i, &r)
 		}
-		record(t, l, r)
+		newRecord(t, l, r)
 	}
 	return l
 }
@@ -92,11 +93,11 @@ func TestRunErrors(t *testing.T) {
 	if _, err := l.Run(ctx, "2"); !errors.Is(err, ErrNoRun) {
 		t.Errorf("another run: %v", err)
 	}
-	for says, change := range map[string]func(*Record){
-		"ID is missing": func(r *Record) { r.Run.ID = "" },
-		"schema is":     func(r *Record) { r.Schema = "other/v9" },
-		"its start":     func(r *Record) { r.Run.Started = "yesterday" },
-		"its end":       func(r *Record) { r.Run.Finished = "soon" },
+	for says, change := range map[string]func(*record.Record){
+		"ID is missing": func(r *record.Record) { r.Run.ID = "" },
+		"schema is":     func(r *record.Record) { r.Schema = "other/v9" },
+		"its start":     func(r *record.Record) { r.Run.Started = "yesterday" },
+		"its end":       func(r *record.Record) { r.Run.Finished = "soon" },
 	} {
 		bad := testRecord("2", night)
 		change(&bad)
@@ -113,7 +114,7 @@ func TestRunErrors(t *testing.T) {
 }
 
 func TestRuns(t *testing.T) {
-	l := nights(t, 6, func(i int, r *Record) {
+	l := nights(t, 6, func(i int, r *record.Record) {
 		if i == 2 {
 			r.Run.Outcome = "failed"
 		}
@@ -148,14 +149,14 @@ func TestRuns(t *testing.T) {
 }
 
 func TestLastGood(t *testing.T) {
-	for name, spoil := range map[string]func(*Record){
-		"plugin failed":    func(r *Record) { r.Targets[0].Error = "the plugin ended" },
-		"critical finding": func(r *Record) { r.Targets[0].Findings = []finding.Finding{{Severity: finding.Critical}} },
-		"action failed":    func(r *Record) { r.Targets[0].Actions[0].Outcome = "failed" },
-		"action unknown":   func(r *Record) { r.Targets[0].Actions[0].Outcome = "unknown" },
-		"action not begun": func(r *Record) { r.Targets[0].Actions[0].Outcome = "planned" },
+	for name, spoil := range map[string]func(*record.Record){
+		"plugin failed":    func(r *record.Record) { r.Targets[0].Error = "the plugin ended" },
+		"critical finding": func(r *record.Record) { r.Targets[0].Findings = []finding.Finding{{Severity: finding.Critical}} },
+		"action failed":    func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "failed" },
+		"action unknown":   func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "unknown" },
+		"action not begun": func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "planned" },
 	} {
-		l := nights(t, 3, func(i int, r *Record) {
+		l := nights(t, 3, func(i int, r *record.Record) {
 			if i == 2 {
 				spoil(r)
 			}
@@ -167,14 +168,14 @@ func TestLastGood(t *testing.T) {
 			t.Errorf("another task: %v", err)
 		}
 	}
-	dry := nights(t, 1, func(_ int, r *Record) { r.DryRun, r.Targets[0].Actions[0].Outcome = true, "planned" })
+	dry := nights(t, 1, func(_ int, r *record.Record) { r.DryRun, r.Targets[0].Actions[0].Outcome = true, "planned" })
 	if s, err := dry.LastGood(context.Background(), "ORDERS", "receivers"); err != nil || !s.DryRun {
 		t.Errorf("a plan: %+v, %v", s, err)
 	}
 }
 
 func TestKnown(t *testing.T) {
-	l := nights(t, 3, func(i int, r *Record) {
+	l := nights(t, 3, func(i int, r *record.Record) {
 		switch i {
 		case 0:
 			r.Targets[0].Name, r.Targets[0].Error = "BROKEN", "the plugin ended"
@@ -191,10 +192,10 @@ func TestKnown(t *testing.T) {
 
 func TestSeries(t *testing.T) {
 	ctx := context.Background()
-	l := nights(t, 5, func(i int, r *Record) {
+	l := nights(t, 5, func(i int, r *record.Record) {
 		r.Targets[0].Totals.BytesKept = int64(1000 * i)
 		if i == 3 { // a second policy over the same observation, and a night without an answer
-			r.Targets = append([]Target{{Name: "ORDERS", Error: "no"}}, r.Targets[0], r.Targets[0])
+			r.Targets = append([]record.Target{{Name: "ORDERS", Error: "no"}}, r.Targets[0], r.Targets[0])
 		}
 	})
 	var got []Sample

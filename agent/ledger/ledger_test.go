@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -86,25 +87,25 @@ func deletion(id string) plugins.Action {
 }
 
 // testRecord is a run that did all it should on one target.
-func testRecord(id string, started time.Time) Record {
-	return Record{
-		Schema: Schema,
-		Run: Run{
+func testRecord(id string, started time.Time) record.Record {
+	return record.Record{
+		Schema: record.Schema,
+		Run: record.Run{
 			ID: id, Mode: "apply", Started: started.Format(time.RFC3339), Finished: started.Add(time.Minute).Format(time.RFC3339),
 			Outcome: "done", Host: "host1",
 		},
-		Targets: []Target{{
+		Targets: []record.Target{{
 			Name: "ORDERS", Platform: "ibmi", Policy: "conservative", Task: "receivers", Plugin: "journal",
 			Observed: started.Format(time.RFC3339),
-			Segments: []Segment{{Name: "AMQA000007", Library: "QMORDERS", QueueManager: "ORDERS", Verdict: "delete", Bytes: 100}},
-			Actions:  []Action{{ID: "1", Kind: "delete", Object: "QMORDERS/AMQA000007", Outcome: "done"}},
+			Segments: []record.Segment{{Name: "AMQA000007", Library: "QMORDERS", QueueManager: "ORDERS", Verdict: "delete", Bytes: 100}},
+			Actions:  []record.Action{{ID: "1", Kind: "delete", Object: "QMORDERS/AMQA000007", Outcome: "done"}},
 			Findings: []finding.Finding{},
-			Totals:   Totals{Segments: 3, Delete: 1, Keep: 2, BytesFreed: 100, BytesKept: 200},
+			Totals:   record.Totals{Segments: 3, Delete: 1, Keep: 2, BytesFreed: 100, BytesKept: 200},
 		}},
 	}
 }
 
-func record(tb testing.TB, l *Ledger, r Record) {
+func newRecord(tb testing.TB, l *Ledger, r record.Record) {
 	tb.Helper()
 	must(tb, l.Begin(context.Background(), r))
 	must(tb, l.Finish(context.Background(), r))
@@ -113,7 +114,7 @@ func record(tb testing.TB, l *Ledger, r Record) {
 func TestFilesAreTheOwnersAlone(t *testing.T) {
 	dir := folder(t)
 	l := openAt(t, dir, Options{})
-	record(t, l, testRecord("1", time.Now()))
+	newRecord(t, l, testRecord("1", time.Now()))
 	info, err := os.Stat(dir)
 	must(t, err)
 	if got := info.Mode().Perm(); got != 0o700 {
@@ -161,7 +162,7 @@ func TestManyOpenAtOnce(t *testing.T) {
 				return
 			}
 			ledgers[i] = l
-			record(t, l, testRecord(string(rune('a'+i)), time.Now()))
+			newRecord(t, l, testRecord(string(rune('a'+i)), time.Now()))
 		})
 	}
 	group.Wait()
@@ -190,7 +191,7 @@ func TestMigrates(t *testing.T) {
 	ctx := context.Background()
 	dir := folder(t)
 	l := openAt(t, dir, Options{})
-	record(t, l, testRecord("1", time.Now()))
+	newRecord(t, l, testRecord("1", time.Now()))
 	released := migrations
 	t.Cleanup(func() { migrations = released })
 	migrations = append(released[:len(released):len(released)], "CREATE TABLE later (x)")

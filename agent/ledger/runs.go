@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -51,9 +51,9 @@ type targetRow struct {
 // Begin records that a run begins. The record needs its schema, the run's ID
 // and its start (RFC 3339); what else is known may be in it. An ID that was
 // used before is ErrRunBegun.
-func (l *Ledger) Begin(ctx context.Context, record Record) error {
-	id := record.Run.ID
-	run, targets, body, err := prepare(record)
+func (l *Ledger) Begin(ctx context.Context, rec record.Record) error {
+	id := rec.Run.ID
+	run, targets, body, err := prepare(rec)
 	if err != nil {
 		return fmt.Errorf("recording the beginning of run %q: %w", id, err)
 	}
@@ -80,9 +80,9 @@ func (l *Ledger) Begin(ctx context.Context, record Record) error {
 //
 // Then the head of the trail is noted anew. A head that does not fit is Broken;
 // the record is durable nonetheless.
-func (l *Ledger) Finish(ctx context.Context, record Record) error {
-	id := record.Run.ID
-	run, targets, body, err := prepare(record)
+func (l *Ledger) Finish(ctx context.Context, rec record.Record) error {
+	id := rec.Run.ID
+	run, targets, body, err := prepare(rec)
 	if err == nil && run.finished == 0 {
 		err = errors.New("it does not say when it finished")
 	}
@@ -103,7 +103,7 @@ func (l *Ledger) Finish(ctx context.Context, record Record) error {
 		if run.ended, err = c.note(row{Kind: kindFinish, Run: id, About: known.begun, Body: body}); err != nil {
 			return err
 		}
-		if err := c.measure(record); err != nil {
+		if err := c.measure(rec); err != nil {
 			return err
 		}
 		return c.index(run, targets)
@@ -115,24 +115,24 @@ func (l *Ledger) Finish(ctx context.Context, record Record) error {
 }
 
 // prepare gives what is stored of a record.
-func prepare(record Record) (runRow, []targetRow, []byte, error) {
-	run, targets, err := draw(record)
+func prepare(rec record.Record) (runRow, []targetRow, []byte, error) {
+	run, targets, err := draw(rec)
 	if err != nil {
 		return runRow{}, nil, nil, err
 	}
-	body, err := packRecord(record)
+	body, err := packRecord(rec)
 	return run, targets, body, err
 }
 
 // draw gives the lines of a record in the tables, as a run that has ended.
-func draw(record Record) (runRow, []targetRow, error) {
-	r := record.Run
-	run := runRow{id: r.ID, mode: r.Mode, dry: record.DryRun, outcome: r.Outcome, host: r.Host}
+func draw(rec record.Record) (runRow, []targetRow, error) {
+	r := rec.Run
+	run := runRow{id: r.ID, mode: r.Mode, dry: rec.DryRun, outcome: r.Outcome, host: r.Host}
 	if err := oneLine("the run's ID", r.ID, true); err != nil {
 		return run, nil, err
 	}
-	if record.Schema != Schema {
-		return run, nil, fmt.Errorf("the record's schema is %q, not %q", record.Schema, Schema)
+	if rec.Schema != record.Schema {
+		return run, nil, fmt.Errorf("the record's schema is %q, not %q", rec.Schema, record.Schema)
 	}
 	started, err := time.Parse(time.RFC3339Nano, r.Started)
 	if err != nil {
@@ -146,20 +146,20 @@ func draw(record Record) (runRow, []targetRow, error) {
 		}
 		run.finished = nanos(finished)
 	}
-	targets := make([]targetRow, len(record.Targets))
-	for i, t := range record.Targets {
+	targets := make([]targetRow, len(rec.Targets))
+	for i, t := range rec.Targets {
 		totals, err := json.Marshal(t.Totals)
 		if err != nil {
 			return run, nil, err
 		}
-		targets[i] = targetRow{t.Name, t.Task, t.Policy, observed(t), isGood(t, record.DryRun), string(totals)}
+		targets[i] = targetRow{t.Name, t.Task, t.Policy, observed(t), isGood(t, rec.DryRun), string(totals)}
 	}
 	return run, targets, nil
 }
 
 // observed gives when the target was seen, by its own clock; 0 when it was
 // not, or nobody could say when.
-func observed(t Target) int64 {
+func observed(t record.Target) int64 {
 	at, err := time.Parse(time.RFC3339Nano, t.Observed)
 	if err != nil || t.Error != "" {
 		return 0
@@ -169,7 +169,7 @@ func observed(t Target) int64 {
 
 // isGood reports whether a run succeeded on t: it has no error or critical finding,
 // and every action was done, withheld or, in a dry run, planned.
-func isGood(t Target, dryRun bool) bool {
+func isGood(t record.Target, dryRun bool) bool {
 	if worst, some := finding.Worst(t.Findings); t.Error != "" || some && worst == finding.Critical {
 		return false
 	}
@@ -179,13 +179,6 @@ func isGood(t Target, dryRun bool) bool {
 		}
 	}
 	return true
-}
-
-// Withheld reports whether a was not performed because the task's allow list does
-// not include it. A withheld action does not fail the run.
-func (t Target) Withheld(a Action) bool {
-	return a.Outcome == string(plugins.Planned) &&
-		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.OptInRequired })
 }
 
 // runAt gives a run's line; an empty id: there is none.

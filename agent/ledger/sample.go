@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -56,7 +57,7 @@ type sample struct {
 }
 
 // samplesOf gives what a target's record measured, each series once.
-func samplesOf(t Target) []sample {
+func samplesOf(t record.Target) []sample {
 	if t.Platform != string(mq.ZOS) {
 		return nil
 	}
@@ -84,7 +85,7 @@ func samplesOf(t Target) []sample {
 }
 
 // measure keeps what a record measured, and thins what was kept before.
-func (c *change) measure(record Record) error {
+func (c *change) measure(record record.Record) error {
 	done := map[string]bool{}
 	for _, t := range record.Targets {
 		at := observed(t)

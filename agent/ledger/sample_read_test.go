@@ -17,11 +17,11 @@ func TestSelections(t *testing.T) {
 	for day, used := range []int{10, 90, 30, 40, 50, 20} {
 		r := measuredRecord(fmt.Sprint("run-", day), time.Date(2026, 5, 1+day, 2, 0, 0, 0, time.UTC), used)
 		r.Targets[0].Objects[3].Facts["used_blocks"] = fmt.Sprint(day)
-		record(t, l, r)
+		newRecord(t, l, r)
 	}
 	other := measuredRecord("other", time.Date(2026, 5, 3, 1, 0, 0, 0, time.UTC), 999)
 	other.Targets[0].Name = "QSG2"
-	record(t, l, other)
+	newRecord(t, l, other)
 	for text, want := range map[string][]string{
 		"smds-used:largest":                     {"02 QMA1 90", "06 QMA2 5"},
 		"smds-used:largest SMDS-USED:LARGEST":   {"02 QMA1 90", "06 QMA2 5"},
@@ -53,14 +53,14 @@ func TestOldObservationAgain(t *testing.T) {
 	l := openAt(t, folder(t), Options{})
 	first := time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
 	for day := range 6 {
-		record(t, l, measuredRecord(fmt.Sprint("run-", day), first.AddDate(0, 0, day), 111))
+		newRecord(t, l, measuredRecord(fmt.Sprint("run-", day), first.AddDate(0, 0, day), 111))
 	}
 	want := strings.Replace(strings.Join(historyOf(t, l, "QSG1"), "\n"), ",111", ",222", 1)
-	record(t, l, measuredRecord("again", first, 222))
+	newRecord(t, l, measuredRecord("again", first, 222))
 	if diff := cmp.Diff(want, strings.Join(historyOf(t, l, "QSG1"), "\n")); diff != "" {
 		t.Error(diff)
 	}
-	record(t, l, measuredRecord("next", first.AddDate(0, 0, 6), 111))
+	newRecord(t, l, measuredRecord("next", first.AddDate(0, 0, 6), 111))
 	if got := strings.Join(historyOf(t, l, "QSG1"), "\n"); !strings.HasPrefix(got, want) {
 		t.Errorf("when only one of that day is kept:\n%s", got)
 	}
@@ -76,7 +76,7 @@ func TestWorstOfADayStays(t *testing.T) {
 	}{{0, "-9", "-9"}, {0, "45", "45"}, {5, "50", "-9 50"}} {
 		r := measuredRecord(fmt.Sprint("run-", i), first.AddDate(0, 0, step.days), 1)
 		r.Targets[0].Objects[0].Facts["lowest_free"] = step.free
-		record(t, l, r)
+		newRecord(t, l, r)
 		var got []string
 		for _, line := range historyOf(t, l, "QSG1") {
 			if _, value, ok := strings.Cut(line, "smds-lowest-free,APPSTR1,QMA1,"); ok {

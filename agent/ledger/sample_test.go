@@ -6,17 +6,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
 // measuredRecord is a run on a group that saw how full a data set was.
-func measuredRecord(id string, at time.Time, used int) Record {
+func measuredRecord(id string, at time.Time, used int) record.Record {
 	r := testRecord(id, at)
 	r.Targets = r.Targets[:1]
 	t := &r.Targets[0]
 	t.Name, t.Platform, t.Observed, t.Segments = "QSG1", "zos", at.Format(time.RFC3339), nil
-	t.Objects = []Object{
+	t.Objects = []record.Object{
 		{Kind: "data-set", Name: "APPSTR1", Owner: "QMA1", Facts: map[string]string{"used_blocks": fmt.Sprint(used), "extents": "3", "name": "MQP.QMA1.APPSTR1.SMDS"}},
 		{Kind: "structure", Name: "APPSTR1", Facts: map[string]string{"size_used": "43"}},
 		{Kind: "member", Name: "QMA1", Facts: map[string]string{"log_switches": "7"}},
@@ -40,7 +41,7 @@ func TestSamples(t *testing.T) {
 	begin := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 	for hour := range 10 * 24 {
 		at := begin.Add(time.Duration(hour) * time.Hour)
-		record(t, l, measuredRecord(fmt.Sprint("run-", hour), at, 1000+hour%24))
+		newRecord(t, l, measuredRecord(fmt.Sprint("run-", hour), at, 1000+hour%24))
 	}
 	var used []string
 	for _, line := range historyOf(t, l, "QSG1") {
@@ -68,7 +69,7 @@ func TestOneOfADay(t *testing.T) {
 	for hour := range 5 * 24 {
 		r := measuredRecord(fmt.Sprint("run-", hour), begin.Add(time.Duration(hour)*time.Hour+50*time.Minute), used[hour%4])
 		r.Targets[0].Objects[0].Facts["lowest_free"] = free[hour%4]
-		record(t, l, r)
+		newRecord(t, l, r)
 	}
 	got := strings.Join(historyOf(t, l, "QSG1"), "\n")
 	for _, want := range []string{
@@ -89,7 +90,7 @@ func TestOneOfADay(t *testing.T) {
 func TestSamplesAreWhatIsMeasured(t *testing.T) {
 	l := openAt(t, folder(t), Options{})
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
-	record(t, l, measuredRecord("1", at, 12))
+	newRecord(t, l, measuredRecord("1", at, 12))
 	want := `2026-05-28T02:00:00Z,log-switches,,QMA1,7
 2026-05-28T02:00:00Z,smds-extents,APPSTR1,QMA1,3
 2026-05-28T02:00:00Z,smds-used,APPSTR1,QMA1,12
@@ -97,14 +98,14 @@ func TestSamplesAreWhatIsMeasured(t *testing.T) {
 	if got := strings.Join(historyOf(t, l, "QSG1"), "\n"); got != want {
 		t.Errorf("got\n%s", got)
 	}
-	for name, change := range map[string]func(*Target){
-		"nobody says when":   func(t *Target) { t.Observed = "" },
-		"it was not planned": func(t *Target) { t.Error = "killed" },
-		"another platform":   func(t *Target) { t.Platform = "ibmi" },
+	for name, change := range map[string]func(*record.Target){
+		"nobody says when":   func(t *record.Target) { t.Observed = "" },
+		"it was not planned": func(t *record.Target) { t.Error = "killed" },
+		"another platform":   func(t *record.Target) { t.Platform = "ibmi" },
 	} {
 		r := measuredRecord(name, at.Add(time.Hour), 99)
 		change(&r.Targets[0])
-		record(t, l, r)
+		newRecord(t, l, r)
 	}
 	if got := strings.Join(historyOf(t, l, "QSG1"), "\n"); got != want {
 		t.Errorf("then\n%s", got)

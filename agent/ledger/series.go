@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"iter"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // Sample is how much log a target had when a run saw it.
@@ -40,7 +42,7 @@ func (l *Ledger) Series(ctx context.Context, target string, since time.Time) ite
 			var s Sample
 			var at int64
 			var totals string
-			var t Totals
+			var t record.Totals
 			err := found.Scan(&s.Run, &at, &totals)
 			if err == nil {
 				err = json.Unmarshal([]byte(totals), &t)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -65,8 +66,8 @@ func unpack(packed []byte) ([]byte, error) {
 	return body, nil
 }
 
-func packRecord(record Record) ([]byte, error) {
-	body, err := json.Marshal(record)
+func packRecord(rec record.Record) ([]byte, error) {
+	body, err := json.Marshal(rec)
 	if err != nil {
 		return nil, fmt.Errorf("writing the record: %w", err)
 	}
@@ -74,17 +75,17 @@ func packRecord(record Record) ([]byte, error) {
 }
 
 // unpackRecord reads a record of this schema; one of another is an error.
-func unpackRecord(packed []byte) (Record, error) {
+func unpackRecord(packed []byte) (record.Record, error) {
 	body, err := unpack(packed)
 	if err != nil {
-		return Record{}, fmt.Errorf("reading a record: %w", err)
+		return record.Record{}, fmt.Errorf("reading a record: %w", err)
 	}
-	var record Record
-	if err := json.Unmarshal(body, &record); err != nil {
-		return Record{}, fmt.Errorf("reading a record: %w", err)
+	var rec record.Record
+	if err := json.Unmarshal(body, &rec); err != nil {
+		return record.Record{}, fmt.Errorf("reading a record: %w", err)
 	}
-	if record.Schema != Schema {
-		return Record{}, fmt.Errorf("reading a record: its schema is %q, not %q", record.Schema, Schema)
+	if rec.Schema != record.Schema {
+		return record.Record{}, fmt.Errorf("reading a record: its schema is %q, not %q", rec.Schema, record.Schema)
 	}
-	return record, nil
+	return rec, nil
 }

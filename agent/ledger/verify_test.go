@@ -179,7 +179,7 @@ func TestFirstHead(t *testing.T) {
 	must(t, openAt(t, dir, Options{}).Close())
 	must(t, os.Remove(filepath.Join(dir, headFile)))
 	l := openAt(t, dir, Options{})
-	record(t, l, testRecord("1", time.Now()))
+	newRecord(t, l, testRecord("1", time.Now()))
 	if _, err := l.Verify(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -189,7 +189,7 @@ func TestFirstHead(t *testing.T) {
 func TestHeadElsewhere(t *testing.T) {
 	dir, other := folder(t), t.TempDir()
 	l := openAt(t, dir, Options{Head: filepath.Join(other, "orders.head")})
-	record(t, l, testRecord("1", time.Now()))
+	newRecord(t, l, testRecord("1", time.Now()))
 	if _, err := l.Verify(context.Background()); err != nil {
 		t.Error(err)
 	}

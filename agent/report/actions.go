@@ -6,23 +6,23 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // batch is a number of actions of a plan that differ only in their object.
-type batch struct{ actions []ledger.Action }
+type batch struct{ actions []record.Action }
 
 // batches puts actions together where one line says enough of all of them,
 // in order of first appearance. What went wrong always has its own line.
-func batches(actions []ledger.Action, verbose bool) []batch {
+func batches(actions []record.Action, verbose bool) []batch {
 	type key struct{ manager, kind, language, outcome, reason, form string }
 	var result []batch
 	index := map[key]int{}
 	for _, action := range actions {
 		if verbose || !uniform(action) {
-			result = append(result, batch{[]ledger.Action{action}})
+			result = append(result, batch{[]record.Action{action}})
 			continue
 		}
 		k := key{action.QueueManager, action.Kind, action.Language, string(outcome(action)), action.Reason, form(action)}
@@ -39,7 +39,7 @@ func batches(actions []ledger.Action, verbose bool) []batch {
 
 // uniform tells whether the action is one of many of its kind, with nothing
 // of its own to tell.
-func uniform(action ledger.Action) bool {
+func uniform(action record.Action) bool {
 	switch plugins.Kind(action.Kind) {
 	case plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete:
 	default:
@@ -51,7 +51,7 @@ func uniform(action ledger.Action) bool {
 
 // form is the statement without the name of what it is about: a delete with an
 // option of its own is another one.
-func form(action ledger.Action) string {
+func form(action record.Action) string {
 	name := action.Object[strings.LastIndexByte(action.Object, '/')+1:]
 	if name == "" {
 		return action.Command
@@ -90,7 +90,7 @@ func (b batch) words(platform string) string {
 // mqhkItself says what no statement is sent for: mqhk reads and writes the files
 // of a log itself. What stands for a delete in a plan is what a person would
 // type, and nobody has typed it once an apply is over.
-func mqhkItself(action ledger.Action, platform string) string {
+func mqhkItself(action record.Action, platform string) string {
 	if mq.Platform(platform) != mq.Multiplatforms {
 		return ""
 	}
@@ -106,7 +106,7 @@ func mqhkItself(action ledger.Action, platform string) string {
 
 // directoryOf gives the directory of the files that the actions name by their
 // whole paths, where it is one; empty: they name none, or several.
-func directoryOf(target ledger.Target) string {
+func directoryOf(target record.Target) string {
 	directory := ""
 	for _, action := range target.Actions {
 		folder, _ := path.Split(action.Object)
@@ -121,7 +121,7 @@ func directoryOf(target ledger.Target) string {
 	return directory
 }
 
-func actionsPart(d *document, target ledger.Target, options Options) {
+func actionsPart(d *document, target record.Target, options Options) {
 	d.heading(2, "Actions")
 	if len(target.Actions) == 0 {
 		d.line(say("None."))

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // abreast is how many policies stand side by side in one table; more stand
@@ -26,14 +26,14 @@ func compare(d *document, g group) {
 	d.line(say("All are planned over one observation; they are alternatives, not steps."))
 }
 
-func comparison(g group, plans []ledger.Target) table {
+func comparison(g group, plans []record.Target) table {
 	t := table{head: []string{"after the plan"}}
 	for i, plan := range plans {
 		t.head = append(t.head, g.label(plan))
 		t.sharing = append(t.sharing, i+1)
 	}
 	t.rows = append(t.rows, countRows(plans, allBesideLogs(g.plans))...)
-	for i, o := range outlooks(ledger.Target{}) {
+	for i, o := range outlooks(record.Target{}) {
 		if allBesideLogs(g.plans) {
 			break
 		}
@@ -55,26 +55,26 @@ func comparison(g group, plans []ledger.Target) table {
 // countFact is a line of the comparison.
 type countFact struct {
 	name string
-	of   func(ledger.Target) string
+	of   func(record.Target) string
 }
 
 // countRows counts the log pieces of plans; besideLogs says that they speak of
 // none.
-func countRows(plans []ledger.Target, besideLogs bool) [][]cell {
+func countRows(plans []record.Target, besideLogs bool) [][]cell {
 	facts := []countFact{
-		{"observed", func(p ledger.Target) string { return p.Observed }},
-		{"may go", func(p ledger.Target) string { return count(p.Totals.Delete, noun(p.Platform)) }},
-		{"frees", func(p ledger.Target) string { return size(p.Totals.BytesFreed) }},
-		{"must be saved first", func(p ledger.Target) string { return strconv.Itoa(p.Totals.Archive) }},
-		{"held", func(p ledger.Target) string { return strconv.Itoa(p.Totals.Hold) }},
-		{"kept", func(p ledger.Target) string { return count(p.Totals.Keep, noun(p.Platform)) }},
-		{"stays on the system", func(p ledger.Target) string { return size(p.Totals.BytesKept) }},
+		{"observed", func(p record.Target) string { return p.Observed }},
+		{"may go", func(p record.Target) string { return count(p.Totals.Delete, noun(p.Platform)) }},
+		{"frees", func(p record.Target) string { return size(p.Totals.BytesFreed) }},
+		{"must be saved first", func(p record.Target) string { return strconv.Itoa(p.Totals.Archive) }},
+		{"held", func(p record.Target) string { return strconv.Itoa(p.Totals.Hold) }},
+		{"kept", func(p record.Target) string { return count(p.Totals.Keep, noun(p.Platform)) }},
+		{"stays on the system", func(p record.Target) string { return size(p.Totals.BytesKept) }},
 	}
 	if besideLogs {
 		facts = facts[:1]
 	}
 	var rows [][]cell
-	if slices.ContainsFunc(plans, func(p ledger.Target) bool { return p.Totals.Waiting > 0 }) {
+	if slices.ContainsFunc(plans, func(p record.Target) bool { return p.Totals.Waiting > 0 }) {
 		facts = slices.Insert(facts, 2, countFact{"of these, wait for a store", waits})
 	}
 	for _, fact := range facts {
@@ -92,7 +92,7 @@ func countRows(plans []ledger.Target, besideLogs bool) [][]cell {
 }
 
 // waits says how much of what a plan lets go stays for want of a store.
-func waits(plan ledger.Target) string {
+func waits(plan record.Target) string {
 	if plan.Totals.Waiting == 0 {
 		return "0"
 	}
@@ -100,7 +100,7 @@ func waits(plan ledger.Target) string {
 }
 
 // outlookCell writes "restore first: 1 on the system, 2 in the store".
-func outlookCell(plan ledger.Target, o outlook) cell {
+func outlookCell(plan record.Target, o outlook) cell {
 	if plan.Error != "" {
 		return tell(bad, "no plan")
 	}

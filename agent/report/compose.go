@@ -6,21 +6,21 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // compose puts a report for people together. What is most important to know,
 // whether anything was changed, stands first and last.
-func compose(record ledger.Record, options Options) document {
+func compose(rec record.Record, options Options) document {
 	var d document
-	d.line(banner(record))
-	d.list(attention(record))
-	if len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
+	d.line(banner(rec))
+	d.list(attention(rec))
+	if len(rec.Targets) == 0 && len(rec.Run.Skipped) == 0 {
 		d.line(tell(warn, "No target: no task of the policies matched a target, so nothing was looked at and nothing was planned."))
 	}
-	all := groups(record.Targets)
+	all := groups(rec.Targets)
 	for _, g := range all {
 		if g.alternatives() {
 			compare(&d, g)
@@ -31,17 +31,17 @@ func compose(record ledger.Record, options Options) document {
 			detail(&d, plan, options)
 		}
 	}
-	grandTotals(&d, record, all)
-	aboutRun(&d, record.Run, options)
-	d.line(banner(record))
+	grandTotals(&d, rec, all)
+	aboutRun(&d, rec.Run, options)
+	d.line(banner(rec))
 	return d
 }
 
 // banner tells in one line whether anything was changed, and whether it was
 // real.
-func banner(record ledger.Record) cell {
-	b := changed(record)
-	if names := record.Run.Simulated; len(names) > 0 {
+func banner(rec record.Record) cell {
+	b := changed(rec)
+	if names := rec.Run.Simulated; len(names) > 0 {
 		verb := " is no real queue manager."
 		if len(names) > 1 {
 			verb = " are no real queue managers."
@@ -53,10 +53,10 @@ func banner(record ledger.Record) cell {
 
 // changed says whether anything was changed. It believes the actions more than
 // the header of the record.
-func changed(record ledger.Record) cell {
+func changed(rec record.Record) cell {
 	states, told := map[plugins.State]int{}, 0
 	total := 0
-	for _, target := range record.Targets {
+	for _, target := range rec.Targets {
 		for _, action := range target.Actions {
 			states[outcome(action)]++
 			total++
@@ -67,9 +67,9 @@ func changed(record ledger.Record) cell {
 	}
 	carriedOut := total - states[plugins.Planned] - states[plugins.Skipped]
 	switch {
-	case record.DryRun && carriedOut == 0:
+	case rec.DryRun && carriedOut == 0:
 		return tell(good, "DRY RUN: nothing was changed on any system.")
-	case record.DryRun:
+	case rec.DryRun:
 		return tell(bad, fmt.Sprintf("NOT A DRY RUN: the record calls itself one, but %s in it went to a system.", count(carriedOut, "action")))
 	case total == 0:
 		return tell(warn, "APPLY: this run was allowed to change systems; there was nothing to do and nothing was changed.")
@@ -114,15 +114,15 @@ func outcomeWords(state plugins.State) string {
 }
 
 // attention lists what a reader must not miss in a long report.
-func attention(record ledger.Record) [][]cell {
+func attention(rec record.Record) [][]cell {
 	var items [][]cell
-	for _, s := range record.Run.Skipped {
+	for _, s := range rec.Run.Skipped {
 		items = append(items, []cell{tell(warn, fmt.Sprintf("%s, task %s: LEFT TO OTHERS: %s.", s.Target, s.Task, s.Why))})
 	}
-	add := func(t tone, target ledger.Target, text string) {
+	add := func(t tone, target record.Target, text string) {
 		items = append(items, []cell{tell(t, fmt.Sprintf("%s, policy %s: %s", target.Name, target.Policy, text))})
 	}
-	for _, target := range record.Targets {
+	for _, target := range rec.Targets {
 		if target.Error != "" {
 			add(bad, target, failure(target)+".")
 		}
@@ -155,7 +155,7 @@ func attention(record ledger.Record) [][]cell {
 	return items
 }
 
-func criticalCodes(target ledger.Target) []string {
+func criticalCodes(target record.Target) []string {
 	var codes []string
 	seen := map[finding.Code]bool{}
 	for _, f := range target.Findings {
@@ -167,7 +167,7 @@ func criticalCodes(target ledger.Target) []string {
 	return codes
 }
 
-func customs(target ledger.Target) int {
+func customs(target record.Target) int {
 	n := 0
 	for _, action := range target.Actions {
 		if action.Kind == string(plugins.KindCustom) {
@@ -178,7 +178,7 @@ func customs(target ledger.Target) int {
 }
 
 // aboutRun says which run this was and which plugins it trusted.
-func aboutRun(d *document, run ledger.Run, options Options) {
+func aboutRun(d *document, run record.Run, options Options) {
 	d.heading(1, "About this run")
 	d.table(table{rows: [][]cell{
 		row("run", cmp.Or(run.ID, "(not recorded)")), row("mode", run.Mode), row("outcome", run.Outcome),

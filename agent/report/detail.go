@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
 // detail shows one task of one policy on one target: what was seen, what is
 // promised, what would happen, and why.
-func detail(d *document, target ledger.Target, options Options) {
+func detail(d *document, target record.Target, options Options) {
 	d.heading(1, fmt.Sprintf("%s (%s): policy %s", target.Name, target.Platform, target.Policy))
 	d.table(table{rows: [][]cell{
 		row("task", fmt.Sprintf("%s, plugin %s", target.Task, target.Plugin)),
@@ -55,14 +55,14 @@ func detail(d *document, target ledger.Target, options Options) {
 		return
 	}
 	d.heading(2, "Totals")
-	lastPlanLine(d, []ledger.Target{target})
+	lastPlanLine(d, []record.Target{target})
 	d.table(totalsTable(target.Totals, noun(target.Platform), storeless(target)))
 	d.line(tell(faint, sizesNote))
 }
 
 // criticalLine says what critical findings mean. Those of a plan that is not about
 // the log keep no piece of it: another task of the same target may let some go.
-func criticalLine(d *document, target ledger.Target) {
+func criticalLine(d *document, target record.Target) {
 	switch {
 	case critical(target) == 0:
 	case besideLogs(target):
@@ -75,25 +75,25 @@ func criticalLine(d *document, target ledger.Target) {
 // besideLogs tells whether a plan speaks of other things than log pieces, such as
 // structures of a sharing group: of recovery points and pieces it has nothing to
 // say, and what it found of those things is the head of its report.
-func besideLogs(target ledger.Target) bool {
+func besideLogs(target record.Target) bool {
 	known := target.Recovery
 	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(known.Needs) == 0 && known.Restart == nil && known.Media == nil
 }
 
 // allBesideLogs tells whether all plans that there are speak of other things.
-func allBesideLogs(plans []ledger.Target) bool {
+func allBesideLogs(plans []record.Target) bool {
 	return slices.ContainsFunc(plans, besideLogs) &&
-		!slices.ContainsFunc(plans, func(p ledger.Target) bool { return p.Error == "" && !besideLogs(p) })
+		!slices.ContainsFunc(plans, func(p record.Target) bool { return p.Error == "" && !besideLogs(p) })
 }
 
 // storeless tells whether no store takes what is to be saved.
-func storeless(target ledger.Target) bool {
+func storeless(target record.Target) bool {
 	return slices.ContainsFunc(target.Findings, func(f finding.Finding) bool {
 		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnfit
 	})
 }
 
-func observed(target ledger.Target) string {
+func observed(target record.Target) string {
 	if target.Observed == "" {
 		return "at a time not known"
 	}
@@ -102,7 +102,7 @@ func observed(target ledger.Target) string {
 
 // pointsPart lists from where a recovery reads, and where that was learned.
 // Whose log it is stands there only where it could be another one's.
-func pointsPart(d *document, target ledger.Target) {
+func pointsPart(d *document, target record.Target) {
 	d.heading(2, "Recovery points")
 	points := pointsOf(target)
 	several := slices.ContainsFunc(points, func(p namedPoint) bool {
@@ -125,12 +125,12 @@ func pointsPart(d *document, target ledger.Target) {
 // nil when it is not known.
 type namedPoint struct {
 	name string
-	at   *ledger.Point
+	at   *record.Point
 }
 
 // pointsOf gives the restart and the media recovery point, known or not, and
 // every need that is not one of them. There are no media images on z/OS.
-func pointsOf(target ledger.Target) []namedPoint {
+func pointsOf(target record.Target) []namedPoint {
 	known := target.Recovery
 	points := []namedPoint{{"restart", known.Restart}, {"media", known.Media}}
 	if mq.Platform(target.Platform) == mq.ZOS {
@@ -158,7 +158,7 @@ func (p namedPoint) row(several bool) []cell {
 }
 
 // outlookPart sets the promise beside what a recovery would really find.
-func outlookPart(d *document, target ledger.Target) {
+func outlookPart(d *document, target record.Target) {
 	d.heading(2, "What a recovery would find once this plan is carried out")
 	var rows, items [][]cell
 	for _, o := range outlooks(target) {

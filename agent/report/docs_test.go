@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 var docsPath = filepath.Join("..", "..", "docs", "report.md")
@@ -76,7 +76,7 @@ func declared(place string, of reflect.Type, result map[string][]string) {
 // order, and nothing is explained that does not exist.
 func TestDocsNameEveryField(t *testing.T) {
 	want := map[string][]string{}
-	declared("record", reflect.TypeFor[ledger.Record](), want)
+	declared("record", reflect.TypeFor[record.Record](), want)
 	got := documented(readDocs(t))
 	for place, fields := range want {
 		if !slices.Equal(fields, got[place]) {

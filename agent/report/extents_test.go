@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -13,17 +13,17 @@ const longFolder = "/var/mqm/log/A!QUEUE!MANAGER!WITH!A!NAME!OF!FORTY!EIGHT!CHAR
 
 // extentPlan is a plan of ten extents of 4 KiB each: two may go, four are saved
 // first, four stay.
-func extentPlan(outcome string) ledger.Target {
-	t := ledger.Target{Name: "QM1", Platform: "multiplatforms", Policy: "fast-startup", Task: "extents", Plugin: "archive", Strategy: "fast-startup"}
-	t.Recovery.Promise = ledger.Promise{Restart: "at once", Rebuild: "restore first", StartUpDamage: "restore first"}
-	inStore := ledger.Readiness{Ready: "restore first", Needs: 8, OnSystem: 4, InStore: 4, First: "S0000102.LOG", Last: "S0000105.LOG"}
-	t.Recovery.Outlook = ledger.Outlook{Restart: onSystem(4), Rebuild: inStore, StartUpDamage: inStore}
+func extentPlan(outcome string) record.Target {
+	t := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "fast-startup", Task: "extents", Plugin: "archive", Strategy: "fast-startup"}
+	t.Recovery.Promise = record.Promise{Restart: "at once", Rebuild: "restore first", StartUpDamage: "restore first"}
+	inStore := record.Readiness{Ready: "restore first", Needs: 8, OnSystem: 4, InStore: 4, First: "S0000102.LOG", Last: "S0000105.LOG"}
+	t.Recovery.Outlook = record.Outlook{Restart: onSystem(4), Rebuild: inStore, StartUpDamage: inStore}
 	before := ""
 	for n := 100; n < 110; n++ {
 		name := fmt.Sprintf("S%07d.LOG", n)
-		s := ledger.Segment{Name: name, QueueManager: "QM1", Bytes: 4096, State: "online"}
+		s := record.Segment{Name: name, QueueManager: "QM1", Bytes: 4096, State: "online"}
 		add := func(kind, command string, after ...string) string {
-			a := ledger.Action{ID: fmt.Sprintf("%s-%d", kind, n), Kind: kind, QueueManager: "QM1", Object: longFolder + "/" + name, Command: command, After: after, Outcome: outcome}
+			a := record.Action{ID: fmt.Sprintf("%s-%d", kind, n), Kind: kind, QueueManager: "QM1", Object: longFolder + "/" + name, Command: command, After: after, Outcome: outcome}
 			if command != "" {
 				a.Language = "CTL"
 			}
@@ -58,7 +58,7 @@ func extentPlan(outcome string) ledger.Target {
 // The directory stands once above the table of the actions, so that they fit.
 func TestDirectoryStandsOnce(t *testing.T) {
 	for _, verbose := range []bool{false, true} {
-		text := render(t, record(extentPlan("planned")), Options{Verbose: verbose})
+		text := render(t, newRecord(extentPlan("planned")), Options{Verbose: verbose})
 		if got := strings.Count(text, longFolder); got != 1 || !strings.Contains(text, "All files are in "+longFolder+"/") {
 			t.Errorf("%d times:\n%s", got, text)
 		}
@@ -70,7 +70,7 @@ func TestDirectoryStandsOnce(t *testing.T) {
 	}
 	two := extentPlan("planned")
 	two.Actions[0].Object = "/elsewhere/S0000100.LOG"
-	if text := render(t, record(two), Options{}); strings.Contains(text, "All files are in") {
+	if text := render(t, newRecord(two), Options{}); strings.Contains(text, "All files are in") {
 		t.Error("two directories are called one")
 	}
 }
@@ -78,14 +78,14 @@ func TestDirectoryStandsOnce(t *testing.T) {
 // No report shows a statement that nobody sent: mqhk copies and removes files
 // itself.
 func TestNoStatementThatWasNotSent(t *testing.T) {
-	planned := strings.Join(strings.Fields(render(t, record(extentPlan("planned")), Options{Verbose: true, Width: 200})), " ")
+	planned := strings.Join(strings.Fields(render(t, newRecord(extentPlan("planned")), Options{Verbose: true, Width: 200})), " ")
 	for _, want := range []string{"rm -- 'S0000100.LOG'", "no statement: mqhk reads it, copies it to the store and reads the copy back"} {
 		if !strings.Contains(planned, want) {
 			t.Errorf("%q is missing in\n%s", want, planned)
 		}
 	}
 	for _, outcome := range []string{"done", "failed", "unknown", "skipped"} {
-		r := record(extentPlan(outcome))
+		r := newRecord(extentPlan(outcome))
 		r.DryRun = false
 		for _, format := range []Format{Text, Markdown} {
 			if text := render(t, r, Options{Format: format, Verbose: true}); strings.Contains(text, "rm --") {
@@ -100,8 +100,8 @@ func TestNoStatementThatWasNotSent(t *testing.T) {
 func TestTotalsOfTheLastPlan(t *testing.T) {
 	for deleted, want := range map[int]bool{6: false, 7: true} {
 		target := extentPlan("done")
-		target.ReadBack = &ledger.ReadBack{Deleted: deleted}
-		r := record(target)
+		target.ReadBack = &record.ReadBack{Deleted: deleted}
+		r := newRecord(target)
 		r.DryRun = false
 		if got := strings.Contains(strings.Join(strings.Fields(render(t, r, Options{})), " "), "Of the last plan that this run made."); got != want {
 			t.Errorf("%d deleted: %v", deleted, got)
@@ -112,16 +112,16 @@ func TestTotalsOfTheLastPlan(t *testing.T) {
 // While no store takes what is to be saved first it stays, with all behind it,
 // and a report says so wherever it counts.
 func TestNoStore(t *testing.T) {
-	for name, change := range map[string]func(*ledger.Target){
-		"extents":   func(*ledger.Target) {},
-		"receivers": func(t *ledger.Target) { t.Platform = "ibmi" },
+	for name, change := range map[string]func(*record.Target){
+		"extents":   func(*record.Target) {},
+		"receivers": func(t *record.Target) { t.Platform = "ibmi" },
 	} {
 		target := extentPlan("planned")
 		change(&target)
-		with := strings.Join(strings.Fields(render(t, record(target), Options{})), " ")
+		with := strings.Join(strings.Fields(render(t, newRecord(target), Options{})), " ")
 		target.Totals.Waiting, target.Totals.BytesWaiting = 4, 4*4096
 		target.Findings = []finding.Finding{finding.New(finding.StoreNotConfigured, "no store")}
-		without := strings.Join(strings.Fields(render(t, record(target), Options{})), " ")
+		without := strings.Join(strings.Fields(render(t, newRecord(target), Options{})), " ")
 		for _, want := range []string{
 			"NO STORE takes what is to be saved first: as it is, 2 of 6 " + name + " go.",
 			"rebuild reads 8 " + name + ": 4 on the system, 4 in the store once one takes them,",
@@ -141,7 +141,7 @@ func TestNoStore(t *testing.T) {
 		other := extentPlan("planned")
 		change(&other)
 		other.Policy = "other"
-		compared := strings.Join(strings.Fields(render(t, record(target, other), Options{})), " ")
+		compared := strings.Join(strings.Fields(render(t, newRecord(target, other), Options{})), " ")
 		if want := "4, 16.0 KiB 0"; !strings.Contains(compared, want) {
 			t.Errorf("%q is missing in\n%s", want, compared)
 		}

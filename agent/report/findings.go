@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
 // findingsPart lists the findings, the most urgent first, each with what the
 // catalogue says can be done about it.
-func findingsPart(d *document, target ledger.Target) {
+func findingsPart(d *document, target record.Target) {
 	if len(target.Findings) == 0 {
 		return
 	}
@@ -36,7 +36,7 @@ func findingsPart(d *document, target ledger.Target) {
 	}
 }
 
-func unansweredPart(d *document, target ledger.Target) {
+func unansweredPart(d *document, target record.Target) {
 	if len(target.Unanswered) == 0 {
 		return
 	}

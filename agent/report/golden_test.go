@@ -9,12 +9,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
 
-var records = map[string]func() ledger.Record{
+var records = map[string]func() record.Record{
 	"figure1":      figure1,
 	"sidebyside":   sideBySide,
 	"notsaved":     notSaved,
@@ -25,10 +25,10 @@ var records = map[string]func() ledger.Record{
 	"applied":      applied,
 	"noroom":       noRoom,
 	"qsg1":         qsg1,
-	"notargets":    func() ledger.Record { return record() },
+	"notargets":    func() record.Record { return newRecord() },
 }
 
-func render(t *testing.T, r ledger.Record, o Options) string {
+func render(t *testing.T, r record.Record, o Options) string {
 	t.Helper()
 	var out strings.Builder
 	if err := Write(&out, r, o); err != nil {

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // encodeJSON writes a normalised record: two spaces of indent, HTML
 // characters as they are, a line end at the end.
-func encodeJSON(record ledger.Record) (string, error) {
+func encodeJSON(record record.Record) (string, error) {
 	var out strings.Builder
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false)

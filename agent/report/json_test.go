@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // What a program reads is the record itself, nothing less.
@@ -16,7 +16,7 @@ func TestJSONHoldsTheRecord(t *testing.T) {
 	for name, build := range records {
 		want := build()
 		Normalise(&want)
-		var got ledger.Record
+		var got record.Record
 		if err := json.Unmarshal([]byte(render(t, build(), Options{Format: JSON})), &got); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -27,8 +27,8 @@ func TestJSONHoldsTheRecord(t *testing.T) {
 }
 
 func TestJSONHasNoNullListAndNoHTMLEscapes(t *testing.T) {
-	r := ledger.Record{Targets: []ledger.Target{{
-		Name: "A<B>&C", Objects: []ledger.Object{{}}, Actions: []ledger.Action{{}}, Pictures: []ledger.Picture{{}},
+	r := record.Record{Targets: []record.Target{{
+		Name: "A<B>&C", Objects: []record.Object{{}}, Actions: []record.Action{{}}, Pictures: []record.Picture{{}},
 	}}}
 	text := render(t, r, Options{Format: JSON})
 	for _, l := range strings.Split(text, "\n") {
@@ -45,7 +45,7 @@ func TestJSONHasNoNullListAndNoHTMLEscapes(t *testing.T) {
 // Two runs over the same observations differ only in run.
 func TestJSONDiffersOnlyInRun(t *testing.T) {
 	a, b := sideBySide(), sideBySide()
-	b.Run = ledger.Run{ID: "another"}
+	b.Run = record.Run{ID: "another"}
 	one, two := render(t, a, Options{Format: JSON}), render(t, b, Options{Format: JSON})
 	cut := func(text string) string {
 		before, rest, _ := strings.Cut(text, `  "run": {`)
@@ -59,11 +59,11 @@ func TestJSONDiffersOnlyInRun(t *testing.T) {
 
 func TestJSONEscapesWhatATerminalActsOn(t *testing.T) {
 	name := "A\u009b31m\u202eB\x7f\U000e0041"
-	text := render(t, ledger.Record{Targets: []ledger.Target{{Name: name}}}, Options{Format: JSON})
+	text := render(t, record.Record{Targets: []record.Target{{Name: name}}}, Options{Format: JSON})
 	if !strings.Contains(text, `A\u009b31m\u202eB\u007f\udb40\udc41`) {
 		t.Errorf("got %s", text)
 	}
-	var back ledger.Record
+	var back record.Record
 	if err := json.Unmarshal([]byte(text), &back); err != nil || back.Targets[0].Name != name {
 		t.Errorf("read back %q, %v", back.Targets[0].Name, err)
 	}

@@ -5,11 +5,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // needPart shows what could go where room was asked for, the least loss first.
-func needPart(d *document, target ledger.Target) {
+func needPart(d *document, target record.Target) {
 	need := target.Need
 	if need == nil {
 		return
@@ -28,7 +28,7 @@ func needPart(d *document, target ledger.Target) {
 }
 
 // metLine says which step is enough.
-func metLine(need ledger.Need, target ledger.Target) cell {
+func metLine(need record.Need, target record.Target) cell {
 	if need.Blocked != "" {
 		return tell(bad, "NOTHING CAN GO, whatever is given up: "+strings.TrimPrefix(need.Blocked, "nothing goes: "))
 	}
@@ -49,7 +49,7 @@ func metLine(need ledger.Need, target ledger.Target) cell {
 	return tell(bad, fmt.Sprintf("NOT ENOUGH: all steps together free %s.", exactSize(most)))
 }
 
-func needSteps(need ledger.Need, target ledger.Target) table {
+func needSteps(need record.Need, target record.Target) table {
 	t := table{head: []string{"gives up", plural(noun(target.Platform)), "number", "saved first", "frees", "in all", "afterwards"}, right: []int{2, 3, 4, 5}}
 	for _, step := range need.Steps {
 		restart, rebuild := readyCell(step.Outlook.Restart.Ready), readyCell(step.Outlook.Rebuild.Ready)
@@ -66,7 +66,7 @@ func needSteps(need ledger.Need, target ledger.Target) table {
 }
 
 // needItems say of each step what it gives up, what it lacks, and what does it.
-func needItems(need ledger.Need) [][]cell {
+func needItems(need record.Need) [][]cell {
 	var items [][]cell
 	for _, step := range need.Steps {
 		item := []cell{say(step.Cost + ": " + step.Why)}
@@ -81,7 +81,7 @@ func needItems(need ledger.Need) [][]cell {
 	return items
 }
 
-func needRest(need ledger.Need, target ledger.Target) table {
+func needRest(need record.Need, target record.Target) table {
 	t := table{head: []string{"stays", "number", "size", "why"}, right: []int{1, 2}}
 	for _, rest := range need.Rest {
 		why := reasoned(rest.Reason, rest.Why)
@@ -94,7 +94,7 @@ func needRest(need ledger.Need, target ledger.Target) table {
 }
 
 // bare gives a segment without its library, where all are in one.
-func bare(name string, target ledger.Target) string {
+func bare(name string, target record.Target) string {
 	if library := libraryOf(target); library != "" {
 		return strings.TrimPrefix(name, library+"/")
 	}

@@ -3,7 +3,7 @@ package report
 import (
 	"slices"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // Normalise makes every absent list of the record an empty one and every
@@ -11,18 +11,18 @@ import (
 // there is nothing, never null; and it names the schema where that is
 // missing. What it changes it copies first: a record that shares lists with
 // this one stays as it is.
-func Normalise(record *ledger.Record) {
-	if record.Schema == "" {
-		record.Schema = ledger.Schema
+func Normalise(rec *record.Record) {
+	if rec.Schema == "" {
+		rec.Schema = record.Schema
 	}
-	record.Run.Plugins = filled(record.Run.Plugins)
-	record.Targets = filled(record.Targets)
-	for i := range record.Targets {
-		normaliseTarget(&record.Targets[i])
+	rec.Run.Plugins = filled(rec.Run.Plugins)
+	rec.Targets = filled(rec.Targets)
+	for i := range rec.Targets {
+		normaliseTarget(&rec.Targets[i])
 	}
 }
 
-func normaliseTarget(target *ledger.Target) {
+func normaliseTarget(target *record.Target) {
 	target.Recovery.Needs = filled(target.Recovery.Needs)
 	target.Segments = filled(target.Segments)
 	target.Findings = filled(target.Findings)

@@ -4,12 +4,12 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // objectsPart says in a row each what a plugin makes of the things that it looked
 // at. What it learned of them is too much for a row: see factsPart.
-func objectsPart(d *document, target ledger.Target) {
+func objectsPart(d *document, target record.Target) {
 	if len(target.Objects) == 0 {
 		return
 	}
@@ -23,8 +23,8 @@ func objectsPart(d *document, target ledger.Target) {
 
 // factsPart has a sheet for each object of which something was learned, under the
 // names that the facts have in JSON.
-func factsPart(d *document, target ledger.Target) {
-	if !slices.ContainsFunc(target.Objects, func(o ledger.Object) bool { return len(o.Facts) > 0 }) {
+func factsPart(d *document, target record.Target) {
+	if !slices.ContainsFunc(target.Objects, func(o record.Object) bool { return len(o.Facts) > 0 }) {
 		return
 	}
 	d.heading(2, "Facts")

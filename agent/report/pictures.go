@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // picturesPart draws the pictures, and lists the points of one that has no
 // drawing in text.
-func picturesPart(d *document, target ledger.Target, options Options) {
+func picturesPart(d *document, target record.Target, options Options) {
 	width := options.width() - len(indent)
 	for _, picture := range target.Pictures {
 		title := cmp.Or(picture.Title, "Picture")
@@ -36,7 +36,7 @@ func picturesPart(d *document, target ledger.Target, options Options) {
 	}
 }
 
-func pointsTable(picture ledger.Picture) table {
+func pointsTable(picture record.Picture) table {
 	t := table{head: []string{"at", "name", "verdict", "state", "mark"}}
 	for i, dot := range picture.Points {
 		marks := ""

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // Whatever a picture holds, its drawing stays in its width and is plain ASCII
@@ -17,9 +17,9 @@ func TestDrawingsKeepTheirWidth(t *testing.T) {
 	at := rapid.SampledFrom([]string{"", "yesterday", "2026-05-28T02:00:00+02:00", "2026-05-28T02:00:01+02:00", "2026-06-01T00:00:00Z", "0001-01-01T00:00:00Z", "9999-12-31T23:59:59Z"})
 	number := rapid.OneOf(rapid.Float64(), rapid.SampledFrom([]float64{0, 1, -12, 3600, math.MaxFloat64, -math.MaxFloat64, math.SmallestNonzeroFloat64}))
 	rapid.Check(t, func(t *rapid.T) {
-		p := ledger.Picture{Unit: text.Draw(t, "unit"), From: at.Draw(t, "from"), To: at.Draw(t, "to")}
+		p := record.Picture{Unit: text.Draw(t, "unit"), From: at.Draw(t, "from"), To: at.Draw(t, "to")}
 		for range rapid.IntRange(0, 20).Draw(t, "values") {
-			v := ledger.Value{At: at.Draw(t, "at"), Value: number.Draw(t, "value")}
+			v := record.Value{At: at.Draw(t, "at"), Value: number.Draw(t, "value")}
 			if rapid.Bool().Draw(t, "forecast") {
 				low, high := number.Draw(t, "low"), number.Draw(t, "high")
 				v.Low, v.High = &low, &high
@@ -27,13 +27,13 @@ func TestDrawingsKeepTheirWidth(t *testing.T) {
 			p.Values = append(p.Values, v)
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "limits") {
-			p.Limits = append(p.Limits, ledger.Limit{Name: text.Draw(t, "name"), Value: number.Draw(t, "limit")})
+			p.Limits = append(p.Limits, record.Limit{Name: text.Draw(t, "name"), Value: number.Draw(t, "limit")})
 		}
 		for range rapid.IntRange(0, 10).Draw(t, "rows") {
-			row := ledger.Row{Kind: text.Draw(t, "kind"), Name: text.Draw(t, "name"), Text: text.Draw(t, "text")}
+			row := record.Row{Kind: text.Draw(t, "kind"), Name: text.Draw(t, "name"), Text: text.Draw(t, "text")}
 			for range rapid.IntRange(0, 5).Draw(t, "spans") {
 				state := rapid.SampledFrom([]string{"needed", "image", "active", "archive", "expiring", "missing", "odd", ""}).Draw(t, "state")
-				row.Spans = append(row.Spans, ledger.Span{From: at.Draw(t, "from"), To: at.Draw(t, "to"), State: state})
+				row.Spans = append(row.Spans, record.Span{From: at.Draw(t, "from"), To: at.Draw(t, "to"), State: state})
 			}
 			p.Rows = append(p.Rows, row)
 		}
@@ -65,7 +65,7 @@ func TestWindowIsInScale(t *testing.T) {
 // What a report can't draw is listed or left out, never an empty heading.
 func TestPicturesWithoutData(t *testing.T) {
 	r := figure1()
-	r.Targets[0].Pictures = []ledger.Picture{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
+	r.Targets[0].Pictures = []record.Picture{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
 	if text := render(t, r, Options{}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Nobody knows") {
 		t.Error(text)
 	}

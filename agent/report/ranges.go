@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // Range is a run of neighbouring segments of one queue manager and library
@@ -25,7 +25,7 @@ type Range struct {
 
 // Ranges cuts the segments, in their order, into the fewest ranges. Each
 // segment is in exactly one of them.
-func Ranges(segments []ledger.Segment) []Range {
+func Ranges(segments []record.Segment) []Range {
 	var ranges []Range
 	from := 0
 	for i := range segments {
@@ -37,12 +37,12 @@ func Ranges(segments []ledger.Segment) []Range {
 	return ranges
 }
 
-func alike(a, b ledger.Segment) bool {
+func alike(a, b record.Segment) bool {
 	return a.QueueManager == b.QueueManager && a.Library == b.Library &&
 		a.Verdict == b.Verdict && a.Reason == b.Reason && a.Why == b.Why
 }
 
-func makeRange(segments []ledger.Segment, from, to int) Range {
+func makeRange(segments []record.Segment, from, to int) Range {
 	oldest := segments[from]
 	r := Range{
 		QueueManager: oldest.QueueManager, Library: oldest.Library,
@@ -56,7 +56,7 @@ func makeRange(segments []ledger.Segment, from, to int) Range {
 	return r
 }
 
-func states(segments []ledger.Segment) string {
+func states(segments []record.Segment) string {
 	var words []string
 	counts := map[string]int{}
 	for _, segment := range segments {

@@ -5,13 +5,13 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 func TestRangesCoverEachSegmentOnce(t *testing.T) {
 	words := rapid.SampledFrom([]string{"keep", "delete", "hold"})
-	segment := rapid.Custom(func(t *rapid.T) ledger.Segment {
-		return ledger.Segment{
+	segment := rapid.Custom(func(t *rapid.T) record.Segment {
+		return record.Segment{
 			Name:         rapid.StringMatching(`AMQA[0-9]{6}`).Draw(t, "name"),
 			QueueManager: rapid.SampledFrom([]string{"QMA1", "QMA2"}).Draw(t, "queue manager"),
 			Verdict:      words.Draw(t, "verdict"), Reason: words.Draw(t, "reason"), State: words.Draw(t, "state"),
@@ -44,7 +44,7 @@ func TestRangesCoverEachSegmentOnce(t *testing.T) {
 }
 
 func TestRangeStates(t *testing.T) {
-	ranges := Ranges([]ledger.Segment{{Name: "A", State: "saved"}, {Name: "B", State: "online"}, {Name: "C", State: "saved"}})
+	ranges := Ranges([]record.Segment{{Name: "A", State: "saved"}, {Name: "B", State: "online"}, {Name: "C", State: "saved"}})
 	if len(ranges) != 1 || ranges[0].States != "2 saved, 1 online" || ranges[0].Name() != "A .. C" {
 		t.Errorf("got %+v", ranges)
 	}

@@ -3,11 +3,11 @@ package report
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // failure says in a few words what ended a task on a target.
-func failure(target ledger.Target) string {
+func failure(target record.Target) string {
 	switch target.Failure {
 	case "", "plugin":
 		return "NO PLAN, the plugin " + target.Plugin + " failed"
@@ -23,7 +23,7 @@ func failure(target ledger.Target) string {
 }
 
 // readBackPart shows what was there when all was done.
-func readBackPart(d *document, target ledger.Target) {
+func readBackPart(d *document, target record.Target) {
 	back := target.ReadBack
 	if back == nil {
 		return

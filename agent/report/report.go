@@ -12,7 +12,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // Format says how a record is written.
@@ -61,7 +61,7 @@ func (o Options) width() int {
 
 // Write renders the record. It changes nothing in it. Errors are those of w
 // and a format that is none of the four.
-func Write(w io.Writer, record ledger.Record, options Options) error {
+func Write(w io.Writer, record record.Record, options Options) error {
 	Normalise(&record)
 	var text string
 	switch options.Format {

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -123,10 +123,10 @@ func TestCustomIsAnnouncedWhereItIsAllowed(t *testing.T) {
 
 // No sum is given over plans that exclude each other.
 func TestNoSumOverAlternatives(t *testing.T) {
-	if !strings.Contains(render(t, record(append(sideBySide().Targets, figure1().Targets...)...), Options{}), "No sum is given") {
+	if !strings.Contains(render(t, newRecord(append(sideBySide().Targets, figure1().Targets...)...), Options{}), "No sum is given") {
 		t.Error("a sum was given over alternatives")
 	}
-	if !strings.Contains(render(t, record(thousand().Targets[0], figure1().Targets[0]), Options{}), "1006 receivers") {
+	if !strings.Contains(render(t, newRecord(thousand().Targets[0], figure1().Targets[0]), Options{}), "1006 receivers") {
 		t.Error("the sum over two targets is missing")
 	}
 }
@@ -161,31 +161,31 @@ func TestColour(t *testing.T) {
 }
 
 // foreign draws a record full of text that was made to do harm.
-func foreign(t *rapid.T) ledger.Record {
+func foreign(t *rapid.T) record.Record {
 	nasty := rapid.SampledFrom([]string{"\x1b[2J", "\r\n", "\n", "\u202e", "\u009b1m", "*/", "/*", "|", "`", "```", "<script>", "';", "\xff", "\u2028", "é", "+", "-", "AMQA000001", " ", "AMQA000002", "0", "\x00"})
 	words := rapid.Custom(func(t *rapid.T) string {
 		return strings.Join(rapid.SliceOfN(nasty, 0, 5).Draw(t, "parts"), "")
 	})
 	w := func() string { return words.Draw(t, "text") }
 	verdict := rapid.SampledFrom([]string{"keep", "delete", "archive+delete", "hold", "archived", "lost", "odd"})
-	target := ledger.Target{
+	target := record.Target{
 		Name: w(), Platform: rapid.SampledFrom([]string{"ibmi", "multiplatforms", "zos", "odd"}).Draw(t, "platform"), Policy: w(), Task: w(), Plugin: w(),
 		Strategy: w(), Observed: w(), PolicyDigest: w(), Error: rapid.SampledFrom([]string{"", "", "", "\x1b"}).Draw(t, "error"), Unanswered: []string{w()},
-		Recovery: ledger.Recovery{Media: &ledger.Point{Kind: w(), Segment: w(), Position: w(), Source: w()}, Outlook: ledger.Outlook{Rebuild: ledger.Readiness{Ready: "restore first", InStore: 1, First: w(), Last: w()}}},
-		Objects:  []ledger.Object{{Kind: w(), Name: w(), Owner: w(), Facts: map[string]string{w(): w()}, Verdict: w(), Reason: w()}},
+		Recovery: record.Recovery{Media: &record.Point{Kind: w(), Segment: w(), Position: w(), Source: w()}, Outlook: record.Outlook{Rebuild: record.Readiness{Ready: "restore first", InStore: 1, First: w(), Last: w()}}},
+		Objects:  []record.Object{{Kind: w(), Name: w(), Owner: w(), Facts: map[string]string{w(): w()}, Verdict: w(), Reason: w()}},
 		Findings: []finding.Finding{{Severity: finding.Severity(rapid.IntRange(0, 3).Draw(t, "severity")), Code: finding.Code(w()), Text: w()}},
-		Actions: []ledger.Action{{ID: w(), Kind: rapid.SampledFrom([]string{"delete", "archive", "custom"}).Draw(t, "kind"), Object: w(), Language: rapid.SampledFrom([]string{"CL", "MQSC", "CTL", ""}).Draw(t, "language"),
+		Actions: []record.Action{{ID: w(), Kind: rapid.SampledFrom([]string{"delete", "archive", "custom"}).Draw(t, "kind"), Object: w(), Language: rapid.SampledFrom([]string{"CL", "MQSC", "CTL", ""}).Draw(t, "language"),
 			Command: "DLTJRNRCV " + w(), Reason: w(), After: []string{}, Outcome: rapid.SampledFrom([]string{"planned", "done"}).Draw(t, "outcome"), Evidence: w()}},
 	}
-	picture := ledger.Picture{Kind: "timeline", Title: w(), Cut: rapid.IntRange(0, 4).Draw(t, "cut"), Hidden: rapid.IntRange(0, 9).Draw(t, "hidden")}
+	picture := record.Picture{Kind: "timeline", Title: w(), Cut: rapid.IntRange(0, 4).Draw(t, "cut"), Hidden: rapid.IntRange(0, 9).Draw(t, "hidden")}
 	for range rapid.IntRange(0, 40).Draw(t, "pieces") {
 		v := verdict.Draw(t, "verdict")
-		target.Segments = append(target.Segments, ledger.Segment{Name: w(), Library: w(), QueueManager: w(), Verdict: v, Reason: w(), Why: w(), State: w(), Opened: w()})
-		picture.Points = append(picture.Points, ledger.Dot{Name: w(), At: w(), Verdict: v, State: w()})
+		target.Segments = append(target.Segments, record.Segment{Name: w(), Library: w(), QueueManager: w(), Verdict: v, Reason: w(), Why: w(), State: w(), Opened: w()})
+		picture.Points = append(picture.Points, record.Dot{Name: w(), At: w(), Verdict: v, State: w()})
 	}
-	picture.Marks = []ledger.Mark{{Kind: w(), Point: rapid.IntRange(-1, 41).Draw(t, "point"), At: w()}}
-	target.Pictures = []ledger.Picture{picture}
-	return ledger.Record{DryRun: true, Run: ledger.Run{ID: w(), Host: w()}, Targets: []ledger.Target{target}}
+	picture.Marks = []record.Mark{{Kind: w(), Point: rapid.IntRange(-1, 41).Draw(t, "point"), At: w()}}
+	target.Pictures = []record.Picture{picture}
+	return record.Record{DryRun: true, Run: record.Run{ID: w(), Host: w()}, Targets: []record.Target{target}}
 }
 
 // Nothing that came from outside can act in a terminal, break out of a
@@ -213,7 +213,7 @@ func TestForeignTextIsHarmless(t *testing.T) {
 // shellFrame is what stands in a shell script beside comments and statements.
 var shellFrame = regexp.MustCompile("^(#!/bin/sh|extent '[^'`]+'|runmqsc [A-Za-z0-9._/%]{1,48} <<'MQSC'|MQSC)$")
 
-func checkScript(t *rapid.T, text string, target ledger.Target) {
+func checkScript(t *rapid.T, text string, target record.Target) {
 	statements := 0
 	shell := strings.HasPrefix(text, "#!/bin/sh\n")
 	if shell {

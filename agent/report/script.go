@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
@@ -16,7 +16,7 @@ import (
 // reasons beside them as comments. For many sites this is the product: mqhk
 // has no authority there, and someone who has reads, agrees and submits. So
 // whatever mqhk itself would not do stands here as a comment only.
-func script(record ledger.Record) string {
+func script(record record.Record) string {
 	s := &scriptWriter{syntax: syntaxOf("")}
 	if len(record.Targets) > 0 {
 		s.speak(record.Targets[0])
@@ -43,7 +43,7 @@ func script(record ledger.Record) string {
 }
 
 // scriptBanner adds to the banner of a dry run that the file itself is none.
-func scriptBanner(record ledger.Record) string {
+func scriptBanner(record record.Record) string {
 	text := banner(record).text
 	if record.DryRun && len(record.Targets) > 0 {
 		text += " What stands here changes them when you submit it."
@@ -53,7 +53,7 @@ func scriptBanner(record ledger.Record) string {
 
 // forbidden says why no statement of the plan may be submitted; empty when
 // nothing stands against it.
-func forbidden(g group, plan ledger.Target) string {
+func forbidden(g group, plan record.Target) string {
 	switch {
 	case plan.Error != "":
 		return failure(plan) + ": " + plan.Error
@@ -70,15 +70,15 @@ func forbidden(g group, plan ledger.Target) string {
 // none of which lets a piece of log go. A critical finding is what they are for: a
 // structure that was never backed up needs its backup most. What the host refused
 // is skipped, and stands as a comment for that.
-func remedies(plan ledger.Target) bool {
-	return besideLogs(plan) && !slices.ContainsFunc(plan.Actions, func(a ledger.Action) bool {
+func remedies(plan record.Target) bool {
+	return besideLogs(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
 		return plugins.Kind(a.Kind) != plugins.KindCommand || outcome(a) != plugins.Planned
 	})
 }
 
 // languageOf gives the language of a plan's first statement, else the one its
 // platform's people would use.
-func languageOf(plan ledger.Target) mq.Language {
+func languageOf(plan record.Target) mq.Language {
 	for _, action := range plan.Actions {
 		if action.Command != "" && action.Language != "" {
 			return mq.Language(action.Language)
@@ -93,7 +93,7 @@ func languageOf(plan ledger.Target) mq.Language {
 // speak has the writer write what the people of a plan's platform submit: on
 // Multiplatforms a shell script and on z/OS jobs whatever the language of a
 // statement is, else the language itself.
-func (s *scriptWriter) speak(plan ledger.Target) {
+func (s *scriptWriter) speak(plan record.Target) {
 	s.syntax, s.shell, s.windows, s.job = syntaxOf(languageOf(plan)), false, false, false
 	switch mq.Platform(plan.Platform) {
 	case mq.Multiplatforms:
@@ -104,7 +104,7 @@ func (s *scriptWriter) speak(plan ledger.Target) {
 }
 
 // part writes the statements of one plan.
-func (s *scriptWriter) part(plan ledger.Target, forbidden string) {
+func (s *scriptWriter) part(plan record.Target, forbidden string) {
 	s.speak(plan)
 	s.blank()
 	s.comment(strings.Repeat("=", commentWidth))
@@ -153,7 +153,7 @@ func (p namedPoint) sentence() string {
 }
 
 // orderNotes say how the statements are to be submitted.
-func (s *scriptWriter) orderNotes(plan ledger.Target) {
+func (s *scriptWriter) orderNotes(plan record.Target) {
 	s.comment("Submit the statements in this order, the oldest first and one after the other. Stop at the first that fails: those after it rely on it.")
 	switch {
 	case s.shell:
@@ -180,7 +180,7 @@ func (s *scriptWriter) orderNotes(plan ledger.Target) {
 
 // actions writes each action: why, and the statement, or the statement as a
 // comment and what stands against it.
-func (s *scriptWriter) actions(plan ledger.Target, forbidden string) {
+func (s *scriptWriter) actions(plan record.Target, forbidden string) {
 	all := newSequence(plan)
 	for n, i := range all.order() {
 		action := plan.Actions[i]

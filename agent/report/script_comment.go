@@ -3,7 +3,7 @@ package report
 import (
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -74,7 +74,7 @@ func defuse(l string) string {
 }
 
 // submit writes the statements of an action.
-func (s *scriptWriter) submit(language mq.Language, action ledger.Action) {
+func (s *scriptWriter) submit(language mq.Language, action record.Action) {
 	if s.windows {
 		s.powerShellStatements(language, action)
 		return

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -36,18 +36,18 @@ var zosManager = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 // jobWriter writes the jobs of one plan.
 type jobWriter struct {
 	s      *scriptWriter
-	plan   ledger.Target
+	plan   record.Target
 	steps  int
 	open   string       // the queue manager whose commands the open step holds
 	backed map[int]bool // BACKUP CFSTRUCT that the open job holds
 }
 
 // jclNotes say how the jobs are to be submitted.
-func (s *scriptWriter) jclNotes(plan ledger.Target) {
+func (s *scriptWriter) jclNotes(plan record.Target) {
 	s.comment("Each job below is submitted on its own, from its JOB statement on, in this order, and the next only when the one before has ended well and what it says before its JOB statement is so. Before the first: adapt the JOB statements and the prefix of the MQ libraries (SET MQHLQ).")
 	s.comment("A step of CSQUTIL runs where the queue manager in its PARM runs. On another image name one that runs there: TGTQMGR and CMDSCOPE say who carries the commands out.")
 	speaks := func(language mq.Language) bool {
-		return slices.ContainsFunc(plan.Actions, func(a ledger.Action) bool { return a.Language == string(language) })
+		return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return a.Language == string(language) })
 	}
 	if slices.ContainsFunc(plan.Actions, isBackup) {
 		s.comment(fmt.Sprintf("Each BACKUP CFSTRUCT is a step of its own, and one that is refused keeps no other back. Between two of them the job waits for %d seconds, since a backup goes on when its command has ended: have it wait longer where an image takes longer (CSQE120I to CSQE121I on the console).", pause))
@@ -61,7 +61,7 @@ func (s *scriptWriter) jclNotes(plan ledger.Target) {
 }
 
 // jclObjection says why an action can't stand in a job; empty when it can.
-func jclObjection(action ledger.Action) string {
+func jclObjection(action record.Action) string {
 	language := mq.Language(action.Language)
 	if language != mq.MQSC && language != mq.IDCAMS && language != mq.TSO {
 		return "statements in " + string(language) + " are not submitted in a job."
@@ -94,7 +94,7 @@ func jclStatement(language mq.Language, text string) string {
 }
 
 // jobs writes the actions of a plan, as data of jobs or as comments.
-func (s *scriptWriter) jobs(plan ledger.Target, forbidden string) {
+func (s *scriptWriter) jobs(plan record.Target, forbidden string) {
 	w := &jobWriter{s: s, plan: plan, backed: map[int]bool{}}
 	all := newSequence(plan)
 	for n, i := range all.order() {
@@ -174,13 +174,13 @@ func (w *jobWriter) submit(all sequence, i int, says string) {
 
 // isBackup tells whether an action only begins something: CSQ9022I for a BACKUP
 // CFSTRUCT says that it was accepted.
-func isBackup(action ledger.Action) bool {
+func isBackup(action record.Action) bool {
 	return action.Language == string(mq.MQSC) && strings.HasPrefix(strings.ToUpper(action.Command), "BACKUP ")
 }
 
 // awaited gives the backups of the open job that have to be over before action i.
-func (w *jobWriter) awaited(all sequence, i int) []ledger.Action {
-	var list []ledger.Action
+func (w *jobWriter) awaited(all sequence, i int) []record.Action {
+	var list []record.Action
 	before, _ := all.requires(i)
 	for _, j := range before {
 		if w.backed[j] {
@@ -191,7 +191,7 @@ func (w *jobWriter) awaited(all sequence, i int) []ledger.Action {
 }
 
 // job begins a job, and says what has to be so before it is submitted.
-func (w *jobWriter) job(awaited []ledger.Action) {
+func (w *jobWriter) job(awaited []record.Action) {
 	w.close()
 	w.s.jobCount++
 	w.steps = 0
@@ -244,7 +244,7 @@ func (w *jobWriter) close() {
 }
 
 // byHand prints what is never automatic, with what it would cost.
-func (s *scriptWriter) byHand(plan ledger.Target) {
+func (s *scriptWriter) byHand(plan record.Target) {
 	for _, o := range plan.Objects {
 		text, ok := o.Facts["recover_now"]
 		if !ok || !strings.Contains(text, "RECOVER CFSTRUCT(") {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // data gives the records of a file of jobs that are neither JCL nor comments.
@@ -97,15 +97,15 @@ func TestBackupsAreStaggered(t *testing.T) {
 }
 
 func TestJobsOfWhatMustNotBeDone(t *testing.T) {
-	for name, change := range map[string]func(*ledger.Action){
-		"an end of data":         func(a *ledger.Action) { a.Command = "/*" },
-		"JCL":                    func(a *ledger.Action) { a.Command = "//X EXEC PGM=IEFBR14" },
-		"two lines":              func(a *ledger.Action) { a.Command += "\n//X EXEC PGM=IEFBR14" },
-		"a second command":       func(a *ledger.Action) { a.Command += ";RECOVER CFSTRUCT(A)" },
-		"a long value":           func(a *ledger.Action) { a.Command = "ALTER CFSTRUCT(A) DESCR('" + strings.Repeat("x", 64) + "')" },
-		"a name that breaks out": func(a *ledger.Action) { a.QueueManager = "Q',X" },
-		"another language":       func(a *ledger.Action) { a.Language = "CL" },
-		"done already":           func(a *ledger.Action) { a.Outcome = "done" },
+	for name, change := range map[string]func(*record.Action){
+		"an end of data":         func(a *record.Action) { a.Command = "/*" },
+		"JCL":                    func(a *record.Action) { a.Command = "//X EXEC PGM=IEFBR14" },
+		"two lines":              func(a *record.Action) { a.Command += "\n//X EXEC PGM=IEFBR14" },
+		"a second command":       func(a *record.Action) { a.Command += ";RECOVER CFSTRUCT(A)" },
+		"a long value":           func(a *record.Action) { a.Command = "ALTER CFSTRUCT(A) DESCR('" + strings.Repeat("x", 64) + "')" },
+		"a name that breaks out": func(a *record.Action) { a.QueueManager = "Q',X" },
+		"another language":       func(a *record.Action) { a.Language = "CL" },
+		"done already":           func(a *record.Action) { a.Outcome = "done" },
 	} {
 		r := qsg1()
 		r.Targets = r.Targets[:1]
@@ -141,7 +141,7 @@ func TestManyDeletesAreSeveralJobs(t *testing.T) {
 		a.ID = strings.Repeat("x", i+1)
 		archive.Actions = append(archive.Actions, a)
 	}
-	r.Targets = []ledger.Target{archive}
+	r.Targets = []record.Target{archive}
 	if text := render(t, r, Options{Format: Script}); jobsOf(text) != 3 || strings.Count(text, "PGM=IDCAMS") != 450 {
 		t.Errorf("%d jobs", jobsOf(text))
 	}

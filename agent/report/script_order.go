@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -13,7 +13,7 @@ import (
 
 // sequence is the actions of a plan with what each relies on.
 type sequence struct {
-	actions []ledger.Action
+	actions []record.Action
 	files   bool // log pieces are files, and mqhk itself copies them
 	byID    map[string]int
 	saving  map[pieceKey][]int // the actions that save a log piece
@@ -28,7 +28,7 @@ type pieceKey struct{ manager, object string }
 // goes since a copy of it is in a store.
 const inStoreReason = "in-store"
 
-func newSequence(plan ledger.Target) sequence {
+func newSequence(plan record.Target) sequence {
 	s := sequence{
 		actions: plan.Actions, files: mq.Platform(plan.Platform) == mq.Multiplatforms,
 		byID: map[string]int{}, saving: map[pieceKey][]int{}, leaning: map[pieceKey]bool{},
@@ -155,7 +155,7 @@ func (s sequence) settle(i int, done bool) {
 
 // statements gives what is submitted for an action: what prepares it, such as
 // the creation of a save file, and its own statement.
-func statements(action ledger.Action) []string {
+func statements(action record.Action) []string {
 	return append(slices.Clone(action.Prepare), action.Command)
 }
 

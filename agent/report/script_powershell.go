@@ -4,7 +4,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins"
@@ -23,7 +23,7 @@ var powerShellPrologue = []string{
 // powerShellObjection returns why an action cannot be in a PowerShell script, or
 // "". Windows PowerShell reads a script in the system code page, where bytes of
 // UTF-8 text can become quotes.
-func powerShellObjection(action ledger.Action) string {
+func powerShellObjection(action record.Action) string {
 	if strings.ContainsFunc(action.Object+strings.Join(statements(action), ""), func(r rune) bool { return r > unicode.MaxASCII }) {
 		return "it contains non-ASCII characters, which PowerShell may misread in a script; run it by hand."
 	}
@@ -32,7 +32,7 @@ func powerShellObjection(action ledger.Action) string {
 
 // powerShellStatements writes the statements of an action. PowerShell ignores
 // the exit code of a program unless the script checks it.
-func (s *scriptWriter) powerShellStatements(language mq.Language, action ledger.Action) {
+func (s *scriptWriter) powerShellStatements(language mq.Language, action record.Action) {
 	isDelete := plugins.Kind(action.Kind) == plugins.KindDelete
 	if isDelete {
 		s.line("Assert-Extent " + shell.PowerShellString(action.Object))

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/plugins"
@@ -35,7 +35,7 @@ func (s *scriptWriter) prologue() {
 }
 
 // shellNotes say where and how the script is run.
-func (s *scriptWriter) shellNotes(plan ledger.Target) {
+func (s *scriptWriter) shellNotes(plan record.Target) {
 	how := "Run it with sh"
 	if s.windows {
 		how = "Save it as a .ps1 file and run it with PowerShell"
@@ -63,7 +63,7 @@ const heredoc = "MQSC"
 
 // shellObjection says why an action can't stand in a shell script; empty when it
 // can.
-func shellObjection(action ledger.Action) string {
+func shellObjection(action record.Action) string {
 	switch mq.Language(action.Language) {
 	case mq.CTL:
 	case mq.MQSC:
@@ -97,7 +97,7 @@ func quoted(path string) (string, bool) {
 // shellStatements writes the statements of an action: commands as they are, and
 // MQSC as the input of runmqsc, whose exit code tells whether it was carried out.
 // A delete stops the script where the extent is not there.
-func (s *scriptWriter) shellStatements(language mq.Language, action ledger.Action) {
+func (s *scriptWriter) shellStatements(language mq.Language, action record.Action) {
 	if plugins.Kind(action.Kind) == plugins.KindDelete {
 		word, _ := quoted(action.Object)
 		s.line("extent " + word)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -48,8 +48,8 @@ func (e extents) path(number int) string {
 
 // step adds an action on an extent to a plan; each delete waits for the one
 // before it.
-func (e extents) step(target *ledger.Target, kind, language string, number int, command string) {
-	step := ledger.Action{ID: fmt.Sprintf("%s-%d", kind, number), Kind: kind, QueueManager: "QM1", Language: language, Object: e.path(number), Command: command}
+func (e extents) step(target *record.Target, kind, language string, number int, command string) {
+	step := record.Action{ID: fmt.Sprintf("%s-%d", kind, number), Kind: kind, QueueManager: "QM1", Language: language, Object: e.path(number), Command: command}
 	for _, before := range target.Actions {
 		if kind == before.Kind && kind == "delete" || before.Kind == "archive" && before.Object == step.Object {
 			step.After = append(step.After, before.ID)
@@ -58,13 +58,13 @@ func (e extents) step(target *ledger.Target, kind, language string, number int, 
 	target.Actions = append(target.Actions, step)
 }
 
-func (e extents) remove(target *ledger.Target, number int) {
+func (e extents) remove(target *record.Target, number int) {
 	e.step(target, "delete", "CTL", number, "rm -- '"+e.path(number)+"'")
 }
 
 // plan deletes three extents that need no copy, and sends a statement.
-func (e extents) plan() ledger.Target {
-	target := ledger.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p"}
+func (e extents) plan() record.Target {
+	target := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p"}
 	for number := 100; number < 103; number++ {
 		e.remove(&target, number)
 	}
@@ -73,10 +73,10 @@ func (e extents) plan() ledger.Target {
 }
 
 // run runs the script of a plan.
-func (e extents) run(target ledger.Target) (string, error) {
+func (e extents) run(target record.Target) (string, error) {
 	e.t.Helper()
 	file := filepath.Join(e.folder, "script")
-	if err := os.WriteFile(file, []byte(render(e.t, record(target), Options{Format: Script})), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(render(e.t, newRecord(target), Options{Format: Script})), 0o600); err != nil {
 		e.t.Fatal(err)
 	}
 	if said, err := exec.CommandContext(e.t.Context(), "sh", "-n", file).CombinedOutput(); err != nil {
@@ -122,16 +122,16 @@ func TestShellScriptRuns(t *testing.T) {
 // and what goes only since a copy is in the store.
 func TestShellScriptMakesNoCopies(t *testing.T) {
 	for name, test := range map[string]struct {
-		plan func(extents, *ledger.Target)
+		plan func(extents, *record.Target)
 		left []string
 	}{
-		"saved first": {func(e extents, t *ledger.Target) {
+		"saved first": {func(e extents, t *record.Target) {
 			e.remove(t, 100)
 			e.step(t, "archive", "", 101, "")
 			e.remove(t, 101)
 			e.remove(t, 102)
 		}, []string{"S0000101.LOG", "S0000102.LOG", "S0000103.LOG", "S0000104.LOG"}},
-		"a delete that waits for nothing": {func(e extents, t *ledger.Target) {
+		"a delete that waits for nothing": {func(e extents, t *record.Target) {
 			e.step(t, "archive", "", 101, "")
 			e.remove(t, 101)
 			e.remove(t, 102)
@@ -139,17 +139,17 @@ func TestShellScriptMakesNoCopies(t *testing.T) {
 				t.Actions[i].After = nil
 			}
 		}, nil},
-		"newest first": {func(e extents, t *ledger.Target) {
+		"newest first": {func(e extents, t *record.Target) {
 			e.step(t, "archive", "", 101, "")
 			e.remove(t, 101)
 			slices.Reverse(t.Actions)
 		}, nil},
-		"it is in the store": {func(e extents, t *ledger.Target) {
-			t.Segments = []ledger.Segment{{Name: "S0000101.LOG", QueueManager: "QM1", Verdict: "delete", Reason: "in-store"}}
+		"it is in the store": {func(e extents, t *record.Target) {
+			t.Segments = []record.Segment{{Name: "S0000101.LOG", QueueManager: "QM1", Verdict: "delete", Reason: "in-store"}}
 			e.remove(t, 101)
 			e.remove(t, 102)
 		}, nil},
-		"LogManagement=Archive": {func(e extents, t *ledger.Target) {
+		"LogManagement=Archive": {func(e extents, t *record.Target) {
 			e.step(t, "archive", "", 100, "")
 			e.step(t, "mark-archived", "MQSC", 100, "SET LOG ARCHIVED(S0000100.LOG)")
 			e.step(t, "mark-archived", "MQSC", 101, "SET LOG ARCHIVED(S0000101.LOG)")
@@ -157,7 +157,7 @@ func TestShellScriptMakesNoCopies(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newExtents(t)
-			target := ledger.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p"}
+			target := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p"}
 			test.plan(e, &target)
 			said, err := e.run(target)
 			want := test.left
@@ -170,7 +170,7 @@ func TestShellScriptMakesNoCopies(t *testing.T) {
 			if told, err := os.ReadFile(filepath.Join(e.bin, "told")); err == nil {
 				t.Errorf("the queue manager was told %s", told)
 			}
-			if text := render(t, record(target), Options{Format: Script}); !strings.Contains(strings.ReplaceAll(text, "\n# ", " "), "mqhk run --apply") {
+			if text := render(t, newRecord(target), Options{Format: Script}); !strings.Contains(strings.ReplaceAll(text, "\n# ", " "), "mqhk run --apply") {
 				t.Error(text)
 			}
 		})
@@ -210,20 +210,20 @@ func TestShellScriptStops(t *testing.T) {
 // What must not be done is a comment.
 func TestShellScriptOfWhatMustNotBeDone(t *testing.T) {
 	e := newExtents(t)
-	for name, spoil := range map[string]func(*ledger.Target){
-		"critical":            func(t *ledger.Target) { t.Findings = []finding.Finding{finding.New(finding.MarkMissing, "x")} },
-		"a quote in the path": func(t *ledger.Target) { rename(t, "it's") },
-		"no such name": func(t *ledger.Target) {
+	for name, spoil := range map[string]func(*record.Target){
+		"critical":            func(t *record.Target) { t.Findings = []finding.Finding{finding.New(finding.MarkMissing, "x")} },
+		"a quote in the path": func(t *record.Target) { rename(t, "it's") },
+		"no such name": func(t *record.Target) {
 			for i := range t.Actions {
 				t.Actions[i].QueueManager, t.Actions[i].Language = "QM1;x", "MQSC"
 			}
 		},
-		"a second command": func(t *ledger.Target) {
+		"a second command": func(t *record.Target) {
 			for i := range t.Actions {
 				t.Actions[i].Command += "; rm -r x"
 			}
 		},
-		"another language": func(t *ledger.Target) {
+		"another language": func(t *record.Target) {
 			for i := range t.Actions {
 				t.Actions[i].Language = "CL"
 			}
@@ -238,7 +238,7 @@ func TestShellScriptOfWhatMustNotBeDone(t *testing.T) {
 	}
 }
 
-func rename(target *ledger.Target, word string) {
+func rename(target *record.Target, word string) {
 	for i := range target.Actions {
 		a := &target.Actions[i]
 		a.Object = strings.ReplaceAll(a.Object, "with", word)

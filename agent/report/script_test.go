@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -34,29 +34,29 @@ func TestScriptIsTheStatements(t *testing.T) {
 
 // What mqhk would not do, a script does not make a person do.
 func TestScriptOfWhatMustNotBeDone(t *testing.T) {
-	change := func(f func(*ledger.Target)) ledger.Record {
+	change := func(f func(*record.Target)) record.Record {
 		r := figure1()
 		f(&r.Targets[0])
 		return r
 	}
-	for name, r := range map[string]ledger.Record{
+	for name, r := range map[string]record.Record{
 		"several policies": sideBySide(),
-		"a critical finding": change(func(t *ledger.Target) {
+		"a critical finding": change(func(t *record.Target) {
 			t.Findings = []finding.Finding{finding.New(finding.MarkMissing, "AMQ7462 is not known.")}
 		}),
-		"no plan":             change(func(t *ledger.Target) { t.Error = "killed" }),
-		"done already":        change(func(t *ledger.Target) { t.Actions[0].Outcome, t.Actions[1].Outcome = "done", "done" }),
-		"unknown outcome":     change(func(t *ledger.Target) { t.Actions[0].Outcome = "unknown" }),
-		"no statement":        change(func(t *ledger.Target) { t.Actions[0].Command = "" }),
-		"no language":         change(func(t *ledger.Target) { t.Actions[0].Language = "" }),
-		"two lines":           change(func(t *ledger.Target) { t.Actions[0].Command += "\nDLTLIB QMORDERS" }),
-		"after what is not":   change(func(t *ledger.Target) { t.Actions[0].After = []string{"nothing"} }),
-		"a circle":            change(func(t *ledger.Target) { t.Actions[0].After = []string{t.Actions[1].ID} }),
-		"no actions":          change(func(t *ledger.Target) { t.Actions = nil }),
-		"a comment left open": change(func(t *ledger.Target) { t.Actions[0].Command += " /* and" }),
-		"the store saves it": change(func(t *ledger.Target) {
-			save := ledger.Action{ID: "save", Kind: "archive", Object: t.Actions[0].Object, QueueManager: t.Name}
-			t.Actions = append([]ledger.Action{save}, t.Actions...)
+		"no plan":             change(func(t *record.Target) { t.Error = "killed" }),
+		"done already":        change(func(t *record.Target) { t.Actions[0].Outcome, t.Actions[1].Outcome = "done", "done" }),
+		"unknown outcome":     change(func(t *record.Target) { t.Actions[0].Outcome = "unknown" }),
+		"no statement":        change(func(t *record.Target) { t.Actions[0].Command = "" }),
+		"no language":         change(func(t *record.Target) { t.Actions[0].Language = "" }),
+		"two lines":           change(func(t *record.Target) { t.Actions[0].Command += "\nDLTLIB QMORDERS" }),
+		"after what is not":   change(func(t *record.Target) { t.Actions[0].After = []string{"nothing"} }),
+		"a circle":            change(func(t *record.Target) { t.Actions[0].After = []string{t.Actions[1].ID} }),
+		"no actions":          change(func(t *record.Target) { t.Actions = nil }),
+		"a comment left open": change(func(t *record.Target) { t.Actions[0].Command += " /* and" }),
+		"the store saves it": change(func(t *record.Target) {
+			save := record.Action{ID: "save", Kind: "archive", Object: t.Actions[0].Object, QueueManager: t.Name}
+			t.Actions = append([]record.Action{save}, t.Actions...)
 		}),
 	} {
 		if got := submitted(render(t, r, Options{Format: Script})); len(got) > 0 {
@@ -150,9 +150,9 @@ func TestFoldCL(t *testing.T) {
 
 // Several languages in one plan: each statement is announced.
 func TestScriptOfSeveralLanguages(t *testing.T) {
-	target := ledger.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p", Actions: []ledger.Action{
+	target := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p", Actions: []record.Action{
 		{ID: "1", Kind: "command", QueueManager: "QM1", Language: "CTL", Command: "rcdmqimg -m QM1 -t all '*'"},
 		{ID: "2", Kind: "command", QueueManager: "QM1", Language: "MQSC", Command: "ALTER QMGR DESCR(x)", After: []string{"1"}},
 	}}
-	golden(t, "languages.script", render(t, record(target), Options{Format: Script}))
+	golden(t, "languages.script", render(t, newRecord(target), Options{Format: Script}))
 }

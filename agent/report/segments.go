@@ -5,12 +5,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // segmentsPart has one line for each range, or for each segment.
-func segmentsPart(d *document, target ledger.Target, options Options) {
+func segmentsPart(d *document, target record.Target, options Options) {
 	if len(target.Segments) == 0 {
 		return
 	}
@@ -53,7 +53,7 @@ func numberOf(r Range) string {
 	return strconv.Itoa(r.Count)
 }
 
-func eachSegment(target ledger.Target, name func(manager, library, text string) string) table {
+func eachSegment(target record.Target, name func(manager, library, text string) string) table {
 	t := table{head: []string{noun(target.Platform), "opened", "size", "state", "verdict", "why"}, right: []int{2}}
 	for _, s := range target.Segments {
 		t.rows = append(t.rows, []cell{
@@ -64,7 +64,7 @@ func eachSegment(target ledger.Target, name func(manager, library, text string) 
 	return t
 }
 
-func severalManagers(target ledger.Target) bool {
+func severalManagers(target record.Target) bool {
 	for _, segment := range target.Segments {
 		if segment.QueueManager != target.Segments[0].QueueManager {
 			return true

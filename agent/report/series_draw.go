@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // A series is drawn over time: what was measured, the forecast with the interval
@@ -28,7 +28,7 @@ const seriesRows = 11
 // reading is a value of a series with its time.
 type reading struct {
 	at    time.Time
-	value ledger.Value
+	value record.Value
 }
 
 // forecast gives the interval that a value is expected in; false when it was
@@ -41,7 +41,7 @@ func (r reading) forecast() (low, high float64, ok bool) {
 }
 
 // readings leaves out what has no time.
-func readings(picture ledger.Picture) []reading {
+func readings(picture record.Picture) []reading {
 	var list []reading
 	for _, v := range picture.Values {
 		if at, err := time.Parse(time.RFC3339, v.At); err == nil {
@@ -64,7 +64,7 @@ type plot struct {
 
 // drawSeries draws a picture of kind series in at most width columns; nil where
 // none of its values has a time.
-func drawSeries(picture ledger.Picture, width int) []string {
+func drawSeries(picture record.Picture, width int) []string {
 	list := readings(picture)
 	if len(list) == 0 {
 		return nil
@@ -94,7 +94,7 @@ func drawSeries(picture ledger.Picture, width int) []string {
 	return trimRight(lines)
 }
 
-func newPlot(picture ledger.Picture, list []reading, width int) plot {
+func newPlot(picture record.Picture, list []reading, width int) plot {
 	p := plot{first: list[0].at, low: list[0].value.Value, high: list[0].value.Value}
 	p.span = max(float64(list[len(list)-1].at.Unix()-p.first.Unix()), 1)
 	include := func(v float64) { p.low, p.high = min(p.low, v), max(p.high, v) }
@@ -201,7 +201,7 @@ func lastMeasured(list []reading) (reading, bool) {
 }
 
 // seriesNotes say what the signs are, and the last values in words.
-func seriesNotes(picture ledger.Picture, list []reading) []string {
+func seriesNotes(picture record.Picture, list []reading) []string {
 	unit := strings.TrimSpace(" " + tail(ascii(picture.Unit), nameWidth))
 	with := func(v float64) string { return strings.TrimSpace(amount(v) + " " + unit) }
 	signs := []string{"* measured"}

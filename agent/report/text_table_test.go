@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // longest is as long as the name of a data set on z/OS may be: 44 characters.
@@ -23,16 +23,16 @@ func TestLongNamesOfDataSets(t *testing.T) {
 	target := groupTarget("archives", "archive")
 	for i := range 3 {
 		name := fmt.Sprintf("%s%d", longest[:43], i+1)
-		target.Actions = append(target.Actions, ledger.Action{
+		target.Actions = append(target.Actions, record.Action{
 			ID: fmt.Sprint(i + 1), Kind: "delete", Object: name, QueueManager: "QMA1", Language: "IDCAMS",
 			Command: "DELETE '" + name + "' NONVSAM NOPURGE", After: []string{}, Reason: "no recovery needs it", Outcome: "planned",
 		})
-		target.Segments = append(target.Segments, ledger.Segment{Name: name, QueueManager: "QMA1", Verdict: "delete", State: "in the archive, copy 1", Reason: "no recovery needs it"})
+		target.Segments = append(target.Segments, record.Segment{Name: name, QueueManager: "QMA1", Verdict: "delete", State: "in the archive, copy 1", Reason: "no recovery needs it"})
 	}
-	target.Objects = []ledger.Object{{Kind: "data-set", Name: longest, Owner: "QMA1", Verdict: "cannot-be-told", Reason: "it is not catalogued", Facts: map[string]string{"name": longest}}}
+	target.Objects = []record.Object{{Kind: "data-set", Name: longest, Owner: "QMA1", Verdict: "cannot-be-told", Reason: "it is not catalogued", Facts: map[string]string{"name": longest}}}
 	for _, width := range []int{80, DefaultWidth, 132} {
 		for _, verbose := range []bool{false, true} {
-			text := render(t, record(target), Options{Width: width, Verbose: verbose})
+			text := render(t, newRecord(target), Options{Width: width, Verbose: verbose})
 			for _, l := range strings.Split(text, "\n") {
 				if len(l) > width {
 					t.Errorf("%d columns of %d: %q", len(l), width, l)

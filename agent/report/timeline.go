@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -21,7 +21,7 @@ import (
 // station is one column of the drawing: a log piece, or a number of them that
 // are left out.
 type station struct {
-	dot    ledger.Dot
+	dot    record.Dot
 	index  int // in the picture's points; of the first one left out
 	hidden int // pieces left out; then there is no dot
 	next   string
@@ -29,7 +29,7 @@ type station struct {
 
 // stations gives every point of the picture, and one more where the picture
 // itself left some out: how many is read off the target's own segments.
-func stations(picture ledger.Picture, segments []ledger.Segment) []station {
+func stations(picture record.Picture, segments []record.Segment) []station {
 	index := make(map[string]int, len(picture.Points)) // of the segments that it shows; -1: of none
 	for _, dot := range picture.Points {
 		index[dot.Name] = -1
@@ -45,7 +45,7 @@ func stations(picture ledger.Picture, segments []ledger.Segment) []station {
 			before, here := picture.Points[i-1], dot
 			a, b := index[before.Name], index[here.Name]
 			if missing := b - a - 1; a >= 0 && b >= 0 && missing > 0 && missing <= picture.Hidden {
-				left := station{dot: ledger.Dot{Verdict: common(segments[a+1 : b])}, index: i, hidden: missing}
+				left := station{dot: record.Dot{Verdict: common(segments[a+1 : b])}, index: i, hidden: missing}
 				result = append(result, left)
 			} else {
 				result[len(result)-1].next = here.At
@@ -57,7 +57,7 @@ func stations(picture ledger.Picture, segments []ledger.Segment) []station {
 }
 
 // common gives the verdict that all the segments have, or none.
-func common(segments []ledger.Segment) string {
+func common(segments []record.Segment) string {
 	for _, segment := range segments {
 		if segment.Verdict != segments[0].Verdict {
 			return ""
@@ -69,7 +69,7 @@ func common(segments []ledger.Segment) string {
 // collapse leaves out the middles of long runs of one verdict until at most
 // room stations are left, or only those that carry something: the ends, the
 // cut and the marks.
-func collapse(all []station, picture ledger.Picture, room int) []station {
+func collapse(all []station, picture record.Picture, room int) []station {
 	if len(all) <= room {
 		return all
 	}
@@ -119,7 +119,7 @@ func fold(all []station, stays func(int) bool) []station {
 }
 
 func merge(run []station) station {
-	merged := station{dot: ledger.Dot{Verdict: run[0].dot.Verdict}, index: run[0].index}
+	merged := station{dot: record.Dot{Verdict: run[0].dot.Verdict}, index: run[0].index}
 	for _, s := range run {
 		merged.hidden += max(s.hidden, 1)
 		if s.dot.Verdict != merged.dot.Verdict {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // nameWidth is the most that a name takes in a drawing; of longer ones the
@@ -17,7 +17,7 @@ const nameWidth = 19
 const bandsAtMost = 2
 
 // drawTimeline draws a picture of kind timeline in at most width columns.
-func drawTimeline(picture ledger.Picture, segments []ledger.Segment, width int) []string {
+func drawTimeline(picture record.Picture, segments []record.Segment, width int) []string {
 	all := stations(picture, segments)
 	step := stepOf(all)
 	perBand := max((width-1)/step, 1)
@@ -77,7 +77,7 @@ func drawHeads(band []station, step int, date *string) []string {
 }
 
 // drawAxis draws the line itself: | where a piece begins, # where the cut is.
-func drawAxis(band []station, picture ledger.Picture, step int) string {
+func drawAxis(band []station, picture record.Picture, step int) string {
 	var axis strings.Builder
 	for _, s := range band {
 		axis.WriteString(boundary(s, picture))
@@ -97,7 +97,7 @@ func drawAxis(band []station, picture ledger.Picture, step int) string {
 	return axis.String()
 }
 
-func boundary(s station, picture ledger.Picture) string {
+func boundary(s station, picture record.Picture) string {
 	if picture.Cut > 0 && s.index == picture.Cut && s.hidden == 0 {
 		return "#"
 	}
@@ -106,7 +106,7 @@ func boundary(s station, picture ledger.Picture) string {
 
 // drawMarks gives one line for each mark in the band, in order of time, and
 // one for the cut: a caret under the moment, and what it is.
-func drawMarks(band []station, picture ledger.Picture, step, width int) []string {
+func drawMarks(band []station, picture record.Picture, step, width int) []string {
 	var lines []string
 	for i, s := range band {
 		if s.hidden > 0 {
@@ -137,7 +137,7 @@ func label(column int, sign, text string, width int) string {
 	return strings.Repeat(" ", column) + sign
 }
 
-func markText(mark ledger.Mark) string {
+func markText(mark record.Mark) string {
 	day, clock := stamp(mark.At)
 	return tail(strings.TrimSpace(ascii(mark.Kind)+" "+day), 40) + " " + clock
 }
@@ -169,7 +169,7 @@ func moment(at string) (layout string, t time.Time, ok bool) {
 
 // notes stand under the drawing: the strokes, what is left out, and marks
 // that lie in no piece that is shown.
-func notes(picture ledger.Picture, all, drawn []station) []string {
+func notes(picture record.Picture, all, drawn []station) []string {
 	result := []string{legend(drawn)}
 	if hidden := picture.Hidden - leftOut(all) + leftOut(drawn); hidden > 0 {
 		result = append(result, fmt.Sprintf("%d of %d are left out in the middle of long runs.", hidden, len(picture.Points)+picture.Hidden))

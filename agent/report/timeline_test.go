@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // Figure 1: media recovery entry 13:09:07 in the third receiver, startup
@@ -38,17 +38,17 @@ func TestTimelineFits(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 1200).Draw(t, "pieces")
 		width := rapid.IntRange(MinimumWidth, 200).Draw(t, "width")
-		picture := ledger.Picture{Kind: "timeline", Cut: rapid.IntRange(0, n-1).Draw(t, "cut")}
+		picture := record.Picture{Kind: "timeline", Cut: rapid.IntRange(0, n-1).Draw(t, "cut")}
 		every := rapid.IntRange(1, 500).Draw(t, "one in so many is held")
 		for i := range n {
 			verdict := "keep"
 			if i < picture.Cut {
 				verdict = []string{"hold", "delete"}[min(i%every, 1)]
 			}
-			picture.Points = append(picture.Points, ledger.Dot{Name: fmt.Sprintf("AMQA%06d", i), At: fmt.Sprintf("2026-05-28 %02d:%02d:00", i/60%24, i%60), Verdict: verdict})
+			picture.Points = append(picture.Points, record.Dot{Name: fmt.Sprintf("AMQA%06d", i), At: fmt.Sprintf("2026-05-28 %02d:%02d:00", i/60%24, i%60), Verdict: verdict})
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "marks") {
-			picture.Marks = append(picture.Marks, ledger.Mark{Kind: "media", Point: rapid.IntRange(0, n-1).Draw(t, "point"), At: "2026-05-28 01:00:30"})
+			picture.Marks = append(picture.Marks, record.Mark{Kind: "media", Point: rapid.IntRange(0, n-1).Draw(t, "point"), At: "2026-05-28 01:00:30"})
 		}
 		lines := drawTimeline(picture, nil, width)
 		if len(lines) > 60 {
@@ -73,7 +73,7 @@ func TestTimelineFits(t *testing.T) {
 func TestTimelineCountsWhatThePictureLeftOut(t *testing.T) {
 	target := thousand().Targets[0]
 	full := target.Pictures[0]
-	picture := ledger.Picture{Kind: "timeline", Cut: 3, Hidden: 994, Marks: []ledger.Mark{{Kind: "restart", Point: 3, At: "2026-04-21 15:02:11"}}}
+	picture := record.Picture{Kind: "timeline", Cut: 3, Hidden: 994, Marks: []record.Mark{{Kind: "restart", Point: 3, At: "2026-04-21 15:02:11"}}}
 	for _, i := range []int{0, 1, 956, 957, 998, 999} {
 		picture.Points = append(picture.Points, full.Points[i])
 	}

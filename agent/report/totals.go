@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // totalsTable sums what a plan decided; storeless says that no store takes what
 // is to be saved.
-func totalsTable(t ledger.Totals, noun string, storeless bool) table {
+func totalsTable(t record.Totals, noun string, storeless bool) table {
 	saved := strconv.Itoa(t.Archive)
 	if storeless && t.Archive > 0 {
 		saved += ", none as long as no store takes them"
@@ -41,15 +41,15 @@ func totalsTable(t ledger.Totals, noun string, storeless bool) table {
 // lastPlanLine says that the totals are those of the last plan, where a run that
 // planned again, after images, had let more go before: what was read back would
 // contradict them.
-func lastPlanLine(d *document, targets []ledger.Target) {
-	if slices.ContainsFunc(targets, func(t ledger.Target) bool { return t.ReadBack != nil && t.ReadBack.Deleted > t.Totals.Delete }) {
+func lastPlanLine(d *document, targets []record.Target) {
+	if slices.ContainsFunc(targets, func(t record.Target) bool { return t.ReadBack != nil && t.ReadBack.Deleted > t.Totals.Delete }) {
 		d.line(say("Of the last plan that this run made. What it let go before that plan is not in here, but in what was read back."))
 	}
 }
 
 // grandTotals sums over the targets, where that makes sense: plans that are
 // alternatives to each other free the same bytes only once.
-func grandTotals(d *document, record ledger.Record, all []group) {
+func grandTotals(d *document, record record.Record, all []group) {
 	if len(all) < 2 || allBesideLogs(record.Targets) {
 		return
 	}
@@ -66,7 +66,7 @@ func grandTotals(d *document, record ledger.Record, all []group) {
 
 // nounOf gives what all the targets call a log piece, "segment" where they call
 // it by several names.
-func nounOf(targets []ledger.Target) string {
+func nounOf(targets []record.Target) string {
 	for _, target := range targets {
 		if noun(target.Platform) != noun(targets[0].Platform) {
 			return noun("")

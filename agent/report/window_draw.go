@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -57,7 +57,7 @@ type window struct {
 
 // drawWindow draws a picture of kind window in at most width columns; nil when it
 // has no rows.
-func drawWindow(picture ledger.Picture, width int) []string {
+func drawWindow(picture record.Picture, width int) []string {
 	rows := picture.Rows[:min(len(picture.Rows), mostWindowRows)]
 	if len(rows) == 0 {
 		return nil
@@ -95,7 +95,7 @@ func drawWindow(picture ledger.Picture, width int) []string {
 
 // windowOf gives the time that is drawn: what the picture says, else from the
 // oldest to the newest end of its spans.
-func windowOf(picture ledger.Picture, columns int) (window, bool) {
+func windowOf(picture record.Picture, columns int) (window, bool) {
 	var ends []time.Time
 	for _, row := range picture.Rows {
 		for _, span := range row.Spans {
@@ -131,7 +131,7 @@ func (w window) head(names int) []string {
 }
 
 // spans draws a row, each span at least one column wide.
-func (w window) spans(row ledger.Row, used []bool) string {
+func (w window) spans(row record.Row, used []bool) string {
 	top := make([]int, w.columns)
 	for i := range top {
 		top[i] = -1
@@ -164,7 +164,7 @@ func (w window) column(text string, unknown int) int {
 	return int(min(max(share, 0), 1) * float64(w.columns))
 }
 
-func windowNotes(picture ledger.Picture, used []bool, known bool) []string {
+func windowNotes(picture record.Picture, used []bool, known bool) []string {
 	var signs, notes []string
 	for i, sign := range signsOfSpans {
 		if used[i] {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -20,7 +20,7 @@ func noun(platform string) string { return mq.Platform(platform).Piece() }
 func Noun(platform string) string { return noun(platform) }
 
 // byHand says where a person finds the recovery points without this program.
-func byHand(target ledger.Target) string {
+func byHand(target record.Target) string {
 	switch mq.Platform(target.Platform) {
 	case mq.IBMi: // "Journal management on IBM i", topic q021850_
 		library := cmp.Or(libraryOf(target), "the queue manager's library")
@@ -36,7 +36,7 @@ func byHand(target ledger.Target) string {
 }
 
 // libraryOf gives the library of the segments when they agree on one.
-func libraryOf(target ledger.Target) string {
+func libraryOf(target record.Target) string {
 	library := ""
 	for i, segment := range target.Segments {
 		if i > 0 && segment.Library != library {
@@ -60,11 +60,11 @@ const (
 type outlook struct {
 	name     string
 	promised string
-	found    ledger.Readiness
+	found    record.Readiness
 	waits    bool // no store takes what is to be saved
 }
 
-func outlooks(t ledger.Target) []outlook {
+func outlooks(t record.Target) []outlook {
 	promise, found, waits := t.Recovery.Promise, t.Recovery.Outlook, t.Totals.Waiting > 0
 	return []outlook{
 		{restartName, promise.Restart, found.Restart, waits},
@@ -155,7 +155,7 @@ func verdictTone(word string) tone {
 
 // outcome gives the action's state; an action of which nothing was written
 // was planned and no more.
-func outcome(action ledger.Action) plugins.State {
+func outcome(action record.Action) plugins.State {
 	return cmp.Or(plugins.State(action.Outcome), plugins.Planned)
 }
 

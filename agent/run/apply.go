@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -29,7 +30,7 @@ type applier struct {
 	shared    *targetState
 	key       *secondKey
 	round     int
-	record    *ledger.Target
+	record    *record.Target
 	// results of all actions so far, by the IDs of the record.
 	results map[string]plugins.Result
 	// unclear are actions of earlier runs of which nobody knows what became, as
@@ -52,7 +53,7 @@ func (r *planner) newApplier(j job) *applier {
 
 // applyJob plans a task on a target, and does what was planned as far as the
 // second key lets it.
-func (r *planner) applyJob(ctx context.Context, j job, shared *targetState) ledger.Target {
+func (r *planner) applyJob(ctx context.Context, j job, shared *targetState) record.Target {
 	a := r.newApplier(j)
 	a.shared = shared
 	t, err := a.apply(ctx)
@@ -75,34 +76,34 @@ func (r *planner) applyJob(ctx context.Context, j job, shared *targetState) ledg
 
 // apply goes through the rounds. The record is of no name when nothing could
 // be planned; with an error it holds what was done before.
-func (a *applier) apply(ctx context.Context) (t ledger.Target, err error) {
+func (a *applier) apply(ctx context.Context) (t record.Target, err error) {
 	if a.job.failed != nil {
-		return ledger.Target{}, a.job.failed
+		return record.Target{}, a.job.failed
 	}
 	known, err := a.known(ctx, a.job)
 	if err != nil {
-		return ledger.Target{}, err
+		return record.Target{}, err
 	}
 	if !known {
 		return a.first(ctx)
 	}
 	a.claim, err = a.claimed(ctx, ledger.Firing{Target: a.job.target.Name, Task: ApplyTask, Policy: a.job.policy.Name})
 	if err != nil {
-		return ledger.Target{}, err
+		return record.Target{}, err
 	}
 	defer a.release(ctx, a.claim, Applied)
 	ctx, end := a.claim.during(ctx)
 	defer end()
 	if a.described, err = a.planner.plugin(a.job.task.Plugin); err != nil {
-		return ledger.Target{}, err
+		return record.Target{}, err
 	}
 	defer func() { err = errors.Join(err, a.close()) }()
 	if err := a.settle(ctx); err != nil {
-		return ledger.Target{}, err
+		return record.Target{}, err
 	}
 	first, err := a.plan(ctx)
 	if err != nil {
-		return ledger.Target{}, err
+		return record.Target{}, err
 	}
 	a.record = &first.record
 	a.record.Findings = append(a.extra, a.record.Findings...)
@@ -145,10 +146,10 @@ func (a *applier) placeActions() {
 
 // first plans on a target that the ledger knows nothing of: whatever its state
 // folder, its holds and its notes were, this ledger does not have them.
-func (a *applier) first(ctx context.Context) (ledger.Target, error) {
+func (a *applier) first(ctx context.Context) (record.Target, error) {
 	p, err := a.plan(ctx)
 	if err != nil {
-		return ledger.Target{}, err
+		return record.Target{}, err
 	}
 	a.block(&p, []finding.Finding{finding.New(finding.FirstRun, "%s: the ledger knows nothing of it yet: this run is a plan", a.job.target.Name)})
 	return p.record, nil
@@ -165,7 +166,7 @@ func (a *applier) plan(ctx context.Context) (jobPlan, error) {
 }
 
 // rounds does what was planned, and plans again where the plan asks for it.
-func (a *applier) rounds(ctx context.Context, p jobPlan) (ledger.Target, error) {
+func (a *applier) rounds(ctx context.Context, p jobPlan) (record.Target, error) {
 	var err error
 	for a.round = 1; !p.blocked && len(p.plan.Actions) > 0; a.round++ {
 		if err = a.do(ctx, p); err != nil || !p.plan.Again || a.round == maxRounds || a.job.kept != nil {
@@ -283,7 +284,7 @@ func (a *applier) again(ctx context.Context) (jobPlan, error) {
 
 // merge adds a later round to the record: what may go is judged by the newest
 // round, what was done stays.
-func (a *applier) merge(later ledger.Target) {
+func (a *applier) merge(later record.Target) {
 	later.Actions = append(a.record.Actions, later.Actions...)
 	for _, f := range a.record.Findings {
 		if !slices.Contains(later.Findings, f) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
@@ -146,7 +147,7 @@ func TestInterruptedFiringIsRunAgain(t *testing.T) {
 // night is not lost.
 func TestFiringThatFoundOthersIsRunAgain(t *testing.T) {
 	s := ready(t)
-	fire := func() ledger.Record {
+	fire := func() record.Record {
 		order := s.order(connect.Apply, "unsaved")
 		order.Key = "2026-06-02T02:00"
 		record, err := Run(t.Context(), order)

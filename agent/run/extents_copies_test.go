@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -59,7 +59,7 @@ func archived(t *testing.T) *extentSite {
 }
 
 // stays checks that a run deleted nothing from an extent on, and says why.
-func (s *extentSite) stays(target ledger.Target, from int, says string) {
+func (s *extentSite) stays(target record.Target, from int, says string) {
 	s.t.Helper()
 	if !strings.Contains(sayings(target), says) || outcomeOf(target, false) == Applied {
 		s.t.Errorf("it does not say %q: %s", says, sayings(target))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -118,7 +119,7 @@ func TestExtentsStopWhen(t *testing.T) {
 }
 
 // sayings is all that a record says of why.
-func sayings(t ledger.Target) string {
+func sayings(t record.Target) string {
 	words := []string{t.Error}
 	for _, f := range t.Findings {
 		words = append(words, string(f.Code)+": "+f.Text)
@@ -219,7 +220,7 @@ func TestExtentRemovedByOthers(t *testing.T) {
 	}
 	target := s.run(connect.Apply, "conservative").Targets[0]
 	s.wants(target, each(100, 111, "delete N done"))
-	if !slices.ContainsFunc(target.Actions, func(a ledger.Action) bool { return strings.Contains(a.Evidence, "looked again: it is gone") }) {
+	if !slices.ContainsFunc(target.Actions, func(a record.Action) bool { return strings.Contains(a.Evidence, "looked again: it is gone") }) {
 		t.Error("it does not say that it was looked at")
 	}
 }

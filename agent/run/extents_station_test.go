@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -152,7 +153,7 @@ func (s *extentSite) order(mode connect.Mode, policy string) Order {
 }
 
 // run carries out a policy, which must not fail.
-func (s *extentSite) run(mode connect.Mode, policy string) ledger.Record {
+func (s *extentSite) run(mode connect.Mode, policy string) record.Record {
 	s.t.Helper()
 	record, err := Run(s.t.Context(), s.order(mode, policy))
 	s.must(err)
@@ -161,7 +162,7 @@ func (s *extentSite) run(mode connect.Mode, policy string) ledger.Record {
 
 // apply carries out a policy on a target that is known, and gives what became of
 // it there.
-func (s *extentSite) apply(policy string) ledger.Target {
+func (s *extentSite) apply(policy string) record.Target {
 	s.t.Helper()
 	known, err := s.ledger.Known(s.t.Context(), s.target.Name)
 	s.must(err)
@@ -173,7 +174,7 @@ func (s *extentSite) apply(policy string) ledger.Target {
 
 // wants checks the outcome of a target: no error, no critical finding, and the
 // actions in their order.
-func (s *extentSite) wants(target ledger.Target, actions string) {
+func (s *extentSite) wants(target record.Target, actions string) {
 	s.t.Helper()
 	if target.Error != "" || critical(target) {
 		s.t.Errorf("error %q, findings %v", target.Error, target.Findings)
@@ -184,7 +185,7 @@ func (s *extentSite) wants(target ledger.Target, actions string) {
 }
 
 // extentOutcomes writes actions as "delete 100 done, delete 101 done".
-func extentOutcomes(t ledger.Target) string {
+func extentOutcomes(t record.Target) string {
 	var list []string
 	for _, a := range t.Actions {
 		name := filepath.Base(a.Object)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
@@ -88,7 +88,7 @@ func ready(t *testing.T) *station {
 }
 
 // inOrder tells the outcomes of the actions as one word each.
-func inOrder(record ledger.Record) string {
+func inOrder(record record.Record) string {
 	var words []string
 	for _, a := range record.Targets[0].Actions {
 		words = append(words, a.Outcome)

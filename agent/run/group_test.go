@@ -15,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -203,7 +204,7 @@ func (g *groupSite) order(mode connect.Mode, names ...string) Order {
 	}
 }
 
-func (g *groupSite) run(mode connect.Mode, names ...string) ledger.Record {
+func (g *groupSite) run(mode connect.Mode, names ...string) record.Record {
 	g.t.Helper()
 	record, err := Run(g.t.Context(), g.order(mode, names...))
 	g.must(err)
@@ -267,7 +268,7 @@ func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, asker m
 }
 
 // countOutcomes counts the actions of a task by outcome.
-func countOutcomes(t ledger.Target) string {
+func countOutcomes(t record.Target) string {
 	counts := map[string]int{}
 	for _, a := range t.Actions {
 		counts[a.Outcome]++
@@ -276,7 +277,7 @@ func countOutcomes(t ledger.Target) string {
 }
 
 // findingText returns the text of the first finding with a code, or "".
-func findingText(t ledger.Target, code finding.Code) string {
+func findingText(t record.Target, code finding.Code) string {
 	for _, f := range t.Findings {
 		if f.Code == code {
 			return f.Text
@@ -352,7 +353,7 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 	skipSequentialIfShort(t)
 	g := newGroupSite(t, 0)
-	apply := func(saved Kept) ledger.Target {
+	apply := func(saved Kept) record.Target {
 		order := g.order(connect.Apply, "backup")
 		order.Kept = &saved
 		record, err := Run(t.Context(), order)

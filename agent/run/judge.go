@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -167,7 +168,7 @@ func (r *planner) block(p *jobPlan, reasons []finding.Finding) {
 	for i := range t.Actions {
 		t.Actions[i].Outcome, t.Actions[i].Evidence = string(plugins.Skipped), reasons[0].Text
 	}
-	t.Totals = ledger.Totals{}
+	t.Totals = record.Totals{}
 	for i := range t.Segments {
 		s := &t.Segments[i]
 		kind := recovery.ParseVerdictKind(s.Verdict)
@@ -183,7 +184,7 @@ func (r *planner) block(p *jobPlan, reasons []finding.Finding) {
 }
 
 // critical tells whether a finding of a task is critical.
-func critical(t ledger.Target) bool {
+func critical(t record.Target) bool {
 	worst, some := finding.Worst(t.Findings)
 	return some && worst == finding.Critical
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -22,7 +22,7 @@ type Kept struct {
 	ID     string        `json:"id"`   // SHA-256 of all the rest, in hexadecimal
 	Made   time.Time     `json:"made"` // by the clock of the host that made it
 	Host   string        `json:"host"`
-	Totals ledger.Totals `json:"totals"` // of all tasks
+	Totals record.Totals `json:"totals"` // of all tasks
 	Tasks  []KeptTask    `json:"tasks"`
 }
 
@@ -34,10 +34,10 @@ type KeptTask struct {
 	Policy       string            `json:"policy"`
 	PolicyDigest string            `json:"policy_digest"`
 	Task         string            `json:"task"`
-	Plugin       ledger.Plugin     `json:"plugin"`
+	Plugin       record.Plugin     `json:"plugin"`
 	Strategy     string            `json:"strategy"`
-	Promise      ledger.Promise    `json:"promise"`
-	Totals       ledger.Totals     `json:"totals"`
+	Promise      record.Promise    `json:"promise"`
+	Totals       record.Totals     `json:"totals"`
 	Findings     []finding.Finding `json:"findings"`
 	Managers     []KeptManager     `json:"queue_managers"`
 	Actions      []KeptAction      `json:"actions"`

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -14,7 +14,7 @@ import (
 
 var keptMade = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
-var journalPlugin = ledger.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}
+var journalPlugin = record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}
 
 // keptLog is the log of ORDERS: receivers by number, and the marks in them.
 type keptLog struct {

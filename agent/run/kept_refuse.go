@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -53,7 +53,7 @@ const (
 // Present is what is there when a kept plan is to be carried out.
 type Present struct {
 	PolicyDigest string
-	Plugin       ledger.Plugin
+	Plugin       record.Plugin
 	Inventories  []recovery.Inventory // of the target, fresh
 }
 
@@ -115,7 +115,7 @@ func inventoryOf(inventories []recovery.Inventory, name string) (recovery.Invent
 	return found, times == 1
 }
 
-func pluginWords(p ledger.Plugin) string {
+func pluginWords(p record.Plugin) string {
 	return fmt.Sprintf("%s %s (SHA-256 %s)", p.Name, p.Version, p.SHA256)
 }
 

@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -13,7 +13,7 @@ import (
 )
 
 // keepTask writes down what a plugin planned for a job, and on what.
-func keepTask(j job, by ledger.Plugin, plan plugins.Plan) KeptTask {
+func keepTask(j job, by record.Plugin, plan plugins.Plan) KeptTask {
 	t := KeptTask{
 		Target: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
@@ -19,7 +20,7 @@ var ErrNothingToKeep = errors.New("the plan holds nothing that would be done")
 // PlanToKeep plans as [Plan] does, and gives the plan as it can be put away and
 // carried out later. Tasks that plan nothing, or of which nothing may be done,
 // are not in it; without any it is ErrNothingToKeep.
-func PlanToKeep(ctx context.Context, order Order) (ledger.Record, Kept, error) {
+func PlanToKeep(ctx context.Context, order Order) (record.Record, Kept, error) {
 	r := newPlanner(order)
 	r.keeps = true
 	defer r.stop()
@@ -36,7 +37,7 @@ func PlanToKeep(ctx context.Context, order Order) (ledger.Record, Kept, error) {
 }
 
 // keep notes a plan that is to be put away.
-func (r *planner) keep(j job, by ledger.Plugin, p jobPlan) {
+func (r *planner) keep(j job, by record.Plugin, p jobPlan) {
 	if !r.keeps || p.blocked || len(p.plan.Actions) == 0 {
 		return
 	}
@@ -69,7 +70,7 @@ func (r *planner) useKept(jobs []job) ([]job, error) {
 
 // keepKept keeps the plan in the ledger, if nobody ran it before and all of
 // it was claimed.
-func (r *planner) keepKept(ctx context.Context, record *ledger.Record) error {
+func (r *planner) keepKept(ctx context.Context, record *record.Record) error {
 	if r.Kept == nil {
 		return nil
 	}
@@ -136,8 +137,8 @@ func (r *planner) planKept(ctx context.Context, j job, seen *observation) (jobPl
 	return p, nil
 }
 
-func pluginOf(name string, p Plugin) ledger.Plugin {
-	return ledger.Plugin{Name: name, Version: p.Describe().Version, SHA256: p.SHA256()}
+func pluginOf(name string, p Plugin) record.Plugin {
+	return record.Plugin{Name: name, Version: p.Describe().Version, SHA256: p.SHA256()}
 }
 
 // rebaseCommands gives saved commands the items of a fresh plan. The items hold the

@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // keepPlan plans and puts the plan into a file and out again.
@@ -23,7 +24,7 @@ func (s *station) keepPlan(policy string) Kept {
 	return read
 }
 
-func (s *station) runKept(mode connect.Mode, policy string, k Kept) (ledger.Record, error) {
+func (s *station) runKept(mode connect.Mode, policy string, k Kept) (record.Record, error) {
 	s.t.Helper()
 	order := s.order(mode, policy)
 	order.Kept = &k

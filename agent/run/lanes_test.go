@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -129,7 +129,7 @@ func TestSideBySideIsAsInTurn(t *testing.T) {
 	s := ready(t)
 	s.text += manyPlugins("a", "b", "c")
 	s.run(connect.Plan, "unsaved") // both know the same of earlier runs
-	var said [2][]ledger.Target
+	var said [2][]record.Target
 	for i := range said {
 		o := s.order(connect.Plan, "many")
 		o.ID, o.Plugins, o.InTurn = fmt.Sprint("lanes-", i), journals{}, i == 0

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -17,7 +17,7 @@ func (r *planner) room(j job, p *jobPlan) {
 	if r.Need <= 0 {
 		return
 	}
-	need := &ledger.Need{Bytes: r.Need, Steps: []ledger.NeedStep{}, Rest: []ledger.NeedRest{}, Hints: pins(p.record.Findings)}
+	need := &record.Need{Bytes: r.Need, Steps: []record.NeedStep{}, Rest: []record.NeedRest{}, Hints: pins(p.record.Findings)}
 	p.record.Need = need
 	if need.Blocked = standing(j, p); need.Blocked == "" {
 		r.reach(j, p, need)
@@ -44,7 +44,7 @@ func standing(j job, p *jobPlan) string {
 	return ""
 }
 
-func (r *planner) reach(j job, p *jobPlan, need *ledger.Need) {
+func (r *planner) reach(j job, p *jobPlan, need *record.Need) {
 	room := recovery.Reach(p.seen.Inventories, j.request.Promise, r.Need)
 	need.Blocked, need.Met = room.Blocked, room.Met
 	others := r.othersKeep(j, p)
@@ -60,7 +60,7 @@ func (r *planner) reach(j job, p *jobPlan, need *ledger.Need) {
 		need.Rest = reusable(p.seen)
 	}
 	for _, rest := range room.Rest {
-		need.Rest = append(need.Rest, ledger.NeedRest{
+		need.Rest = append(need.Rest, record.NeedRest{
 			Reason: rest.Verdict.Reason, Why: rest.Verdict.Why, First: rest.First.String(), Last: rest.Last.String(),
 			Segments: rest.Segments, Bytes: rest.Bytes, Hint: hint(j.target.Platform, rest),
 		})
@@ -70,11 +70,11 @@ func (r *planner) reach(j job, p *jobPlan, need *ledger.Need) {
 // reusable gives the files that the queue manager has emptied and keeps to use
 // again: nobody else may touch one, and it gives them back itself when it is
 // asked (RESET QMGR, topic "RESET QMGR").
-func reusable(seen look) []ledger.NeedRest {
+func reusable(seen look) []record.NeedRest {
 	if len(seen.Reusable) == 0 {
-		return []ledger.NeedRest{}
+		return []record.NeedRest{}
 	}
-	rest := ledger.NeedRest{
+	rest := record.NeedRest{
 		Reason: recovery.Reuse.String(), Why: "holds no log data; the queue manager keeps it to use it again",
 		First: seen.Reusable[0].Name, Last: seen.Reusable[len(seen.Reusable)-1].Name, Segments: len(seen.Reusable),
 	}
@@ -84,11 +84,11 @@ func reusable(seen look) []ledger.NeedRest {
 	if seen.Inventories[0].Remover != recovery.ByHousekeeper {
 		rest.Hint = "RESET QMGR TYPE(REDUCELOG) has the queue manager give them back; mqhk never sends it"
 	}
-	return []ledger.NeedRest{rest}
+	return []record.NeedRest{rest}
 }
 
-func (r *planner) needStep(j job, step recovery.Step, others []otherPolicy) ledger.NeedStep {
-	written := ledger.NeedStep{
+func (r *planner) needStep(j job, step recovery.Step, others []otherPolicy) record.NeedStep {
+	written := record.NeedStep{
 		Cost: step.Cost.String(), Why: costWhy(step.Cost),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), Save: step.Save, Bytes: step.Bytes, TotalBytes: step.Total, Enough: step.Enough,
@@ -164,7 +164,7 @@ func (o otherPolicy) keepsOf(segments []recovery.SegmentID) int {
 }
 
 // needNotMet adds a warning in its place among the findings: the worst first.
-func (r *planner) needNotMet(j job, p *jobPlan, need *ledger.Need) {
+func (r *planner) needNotMet(j job, p *jobPlan, need *record.Need) {
 	text := fmt.Sprintf("%s: %d bytes were asked for, %d can go at the most", j.target.Name, need.Bytes, most(need.Steps))
 	if need.Blocked != "" {
 		text = fmt.Sprintf("%s: %d bytes were asked for, and nothing can go: %s", j.target.Name, need.Bytes, strings.TrimPrefix(need.Blocked, "nothing goes: "))
@@ -186,7 +186,7 @@ func pins(found []finding.Finding) []string {
 }
 
 // most gives what all steps together free.
-func most(steps []ledger.NeedStep) int64 {
+func most(steps []record.NeedStep) int64 {
 	if len(steps) == 0 {
 		return 0
 	}

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -31,7 +31,7 @@ func extents() recovery.Inventory {
 }
 
 // roomOf asks for room on the log of extents.
-func roomOf(need int64, change func(*planner, *job, *jobPlan)) ledger.Target {
+func roomOf(need int64, change func(*planner, *job, *jobPlan)) record.Target {
 	r := newPlanner(Order{Need: need, Gate: connect.New(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault"}}
@@ -92,14 +92,14 @@ func TestRoom(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			record := roomOf(test.need, test.change)
+			rec := roomOf(test.need, test.change)
 			if test.need == 0 {
-				if record.Need != nil || len(record.Findings) > 0 {
-					t.Errorf("%+v", record)
+				if rec.Need != nil || len(rec.Findings) > 0 {
+					t.Errorf("%+v", rec)
 				}
 				return
 			}
-			got := record.Need
+			got := rec.Need
 			if steps := stepsOf(*got); steps != test.steps {
 				t.Errorf("steps %s, want %s", steps, test.steps)
 			}
@@ -111,15 +111,15 @@ func TestRoom(t *testing.T) {
 					t.Errorf("missing %q, want %q", s.Missing, test.missing)
 				}
 			}
-			warned := slices.ContainsFunc(record.Findings, func(f finding.Finding) bool { return f.Code == finding.NeedNotMet })
-			if warned == test.met || !slices.IsSortedFunc(record.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) }) && test.name != "a critical finding of the plan" {
-				t.Errorf("%+v", record.Findings)
+			warned := slices.ContainsFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NeedNotMet })
+			if warned == test.met || !slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) }) && test.name != "a critical finding of the plan" {
+				t.Errorf("%+v", rec.Findings)
 			}
 		})
 	}
 }
 
-func stepsOf(need ledger.Need) string {
+func stepsOf(need record.Need) string {
 	var list []string
 	for _, s := range need.Steps {
 		text := s.Cost + ":" + strings.Trim(s.First, "S0.LOG") + "-" + strings.Trim(s.Last, "S0.LOG")
@@ -133,16 +133,16 @@ func stepsOf(need ledger.Need) string {
 
 // What keeps the rest, and what a person can do about it.
 func TestRoomRest(t *testing.T) {
-	of := func(change func(*recovery.Inventory)) map[string]ledger.NeedRest {
-		record := roomOf(1000, func(_ *planner, _ *job, p *jobPlan) {
+	of := func(change func(*recovery.Inventory)) map[string]record.NeedRest {
+		rec := roomOf(1000, func(_ *planner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: the media point stays for Q1")}
 			change(&p.seen.Inventories[0])
 		})
-		if !slices.Equal(record.Need.Hints, []string{"QM1: the media point stays for Q1"}) {
-			t.Errorf("hints %q", record.Need.Hints)
+		if !slices.Equal(rec.Need.Hints, []string{"QM1: the media point stays for Q1"}) {
+			t.Errorf("hints %q", rec.Need.Hints)
 		}
-		rest := make(map[string]ledger.NeedRest)
-		for _, r := range record.Need.Rest {
+		rest := make(map[string]record.NeedRest)
+		for _, r := range rec.Need.Rest {
 			rest[r.Reason] = r
 		}
 		return rest
@@ -175,11 +175,11 @@ func TestRoomRest(t *testing.T) {
 // it manages them.
 func TestRoomReuse(t *testing.T) {
 	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported} {
-		record := roomOf(1000, func(_ *planner, _ *job, p *jobPlan) {
+		rec := roomOf(1000, func(_ *planner, _ *job, p *jobPlan) {
 			p.seen.Inventories[0].Remover = remover
 			p.seen.Reusable = []platform.File{{Name: "R0000007.LOG", Bytes: 100}, {Name: "R0000009.LOG", Bytes: 100}}
 		})
-		got := record.Need.Rest[0]
+		got := rec.Need.Rest[0]
 		if got.Reason != "reuse" || got.First != "R0000007.LOG" || got.Last != "R0000009.LOG" || got.Segments != 2 || got.Bytes != 200 {
 			t.Errorf("%+v", got)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -27,7 +28,7 @@ type disaster struct {
 	// reads gives from where the recovery reads, in truth.
 	reads func(truth) wal.LSN
 	// told gives what the outlook says of it.
-	told func(ledger.Outlook) ledger.Readiness
+	told func(record.Outlook) record.Readiness
 }
 
 // disasters are the three of the design (section 1).
@@ -37,14 +38,14 @@ var disasters = []disaster{
 		strike:  func(*nights, *sim.Estate) error { return nil },
 		recover: "STRMQM MQMNAME(ORDERS)",
 		reads:   func(t truth) wal.LSN { return t.restart },
-		told:    func(o ledger.Outlook) ledger.Readiness { return o.Restart },
+		told:    func(o record.Outlook) record.Readiness { return o.Restart },
 	},
 	{
 		name:    "every queue is damaged",
 		strike:  damageQueues,
 		recover: "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)",
 		reads:   func(t truth) wal.LSN { return t.queues },
-		told:    func(o ledger.Outlook) ledger.Readiness { return o.Rebuild },
+		told:    func(o record.Outlook) record.Readiness { return o.Rebuild },
 	},
 	{
 		name: "crash, and the queue manager object is damaged", down: true,
@@ -54,7 +55,7 @@ var disasters = []disaster{
 		},
 		recover: "STRMQM MQMNAME(ORDERS)",
 		reads:   func(t truth) wal.LSN { return min(t.restart, t.manager) },
-		told:    func(o ledger.Outlook) ledger.Readiness { return o.StartUpDamage },
+		told:    func(o record.Outlook) record.Readiness { return o.StartUpDamage },
 	},
 }
 
@@ -68,7 +69,7 @@ func damageQueues(n *nights, e *sim.Estate) error {
 }
 
 // fail has each disaster happen to a copy of everything, and recovers.
-func (n *nights) fail(outlook ledger.Outlook) {
+func (n *nights) fail(outlook record.Outlook) {
 	untouched := n.copied()
 	var before map[string][]string
 	untouched.work(func(e *sim.Estate) error { before = untouched.contents(e); return nil })
@@ -126,7 +127,7 @@ func linked(from, to string) error {
 // strikeAndRecover has a disaster happen. What was told of it at the end of the
 // night's run is held against what happens; so is what the queue manager itself
 // knew the moment before.
-func (n *nights) strikeAndRecover(d disaster, told ledger.Readiness, before map[string][]string) {
+func (n *nights) strikeAndRecover(d disaster, told record.Readiness, before map[string][]string) {
 	n.rt.Helper()
 	var inside truth
 	n.work(func(e *sim.Estate) error {
@@ -171,7 +172,7 @@ func (n *nights) strikeAndRecover(d disaster, told ledger.Readiness, before map[
 }
 
 // restoreTold restores what the outlook names, and nothing else.
-func (n *nights) restoreTold(d disaster, told ledger.Readiness) {
+func (n *nights) restoreTold(d disaster, told record.Readiness) {
 	n.rt.Helper()
 	list, err := Restore(n.t.Context(), RestoreOrder{
 		Order: n.order(connect.Apply, n.policy), Target: n.target, Segments: []string{told.First + ".." + told.Last},

@@ -10,13 +10,13 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
 )
 
 // verdicts counts the segments of a record with a verdict and a reason.
-func verdicts(t ledger.Target, verdict, reason string) int {
+func verdicts(t record.Target, verdict, reason string) int {
 	n := 0
 	for _, s := range t.Segments {
 		if s.Verdict == verdict && s.Reason == reason {

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -118,7 +118,7 @@ func (n *nights) right(f finding.Finding, inside truth) bool {
 }
 
 // apply is one night's run. It gives what the run tells of a failure after it.
-func (n *nights) apply() ledger.Outlook {
+func (n *nights) apply() record.Outlook {
 	n.rt.Helper()
 	before := n.inside()
 	record, err := Run(n.t.Context(), n.order(connect.Apply, n.policy))
@@ -143,7 +143,7 @@ func (n *nights) apply() ledger.Outlook {
 	return outlook
 }
 
-func (n *nights) counted(t ledger.Target) {
+func (n *nights) counted(t record.Target) {
 	for _, a := range t.Actions {
 		if a.Outcome == "done" {
 			n.tally.add(map[string]string{"delete": "deleted", "archive": "archived", "command": "commands"}[a.Kind], 1)
@@ -167,7 +167,7 @@ func (n *nights) inside() (inside truth) {
 
 // check holds what is on the system, and what the run tells, against what the
 // queue manager itself knows.
-func (n *nights) check(t ledger.Target, told ledger.Outlook, inside truth) {
+func (n *nights) check(t record.Target, told record.Outlook, inside truth) {
 	n.rt.Helper()
 	restart, rebuild := n.missing(inside.restart), n.missing(min(inside.restart, inside.media))
 	switch {
@@ -188,7 +188,7 @@ func (n *nights) check(t ledger.Target, told ledger.Outlook, inside truth) {
 // toldRight holds what a run tells of a recovery against what it would meet.
 // What was published last may be older than the truth, never newer: where it is
 // older the run may have told to restore what is not read any more.
-func (n *nights) toldRight(what string, told ledger.Readiness, missing []link, exact bool) {
+func (n *nights) toldRight(what string, told record.Readiness, missing []link, exact bool) {
 	n.rt.Helper()
 	switch {
 	case told.Ready == "at once" && len(missing) == 0:

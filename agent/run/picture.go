@@ -1,7 +1,7 @@
 package run
 
 import (
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -12,13 +12,13 @@ const mostDots = 60
 
 // timeline draws the line of one queue manager's log: the segments in order,
 // the recovery points among them, and the cut before which everything goes.
-func timeline(manager recovery.ManagerDecision) (ledger.Picture, bool) {
+func timeline(manager recovery.ManagerDecision) (record.Picture, bool) {
 	segments := manager.Inventory.Segments
 	if len(segments) == 0 {
-		return ledger.Picture{}, false
+		return record.Picture{}, false
 	}
 	shown := choose(manager)
-	picture := ledger.Picture{Kind: "timeline", Title: titleOf(manager.Inventory), Points: []ledger.Dot{}, Marks: []ledger.Mark{}}
+	picture := record.Picture{Kind: "timeline", Title: titleOf(manager.Inventory), Points: []record.Dot{}, Marks: []record.Mark{}}
 	place := make(map[int]int, len(segments)) // index of a segment to index of its dot
 	for i, s := range segments {
 		if !shown[i] {
@@ -26,11 +26,11 @@ func timeline(manager recovery.ManagerDecision) (ledger.Picture, bool) {
 			continue
 		}
 		place[i] = len(picture.Points)
-		picture.Points = append(picture.Points, ledger.Dot{Name: s.ID.Name, At: s.Opened, Verdict: manager.Verdicts[i].Kind.String(), State: s.State.String()})
+		picture.Points = append(picture.Points, record.Dot{Name: s.ID.Name, At: s.Opened, Verdict: manager.Verdicts[i].Kind.String(), State: s.State.String()})
 	}
 	for _, need := range manager.Inventory.Needs {
 		if i := at(segments, need.From); i >= 0 {
-			picture.Marks = append(picture.Marks, ledger.Mark{Kind: need.Kind.String(), Point: place[i], At: need.Entry})
+			picture.Marks = append(picture.Marks, record.Mark{Kind: need.Kind.String(), Point: place[i], At: need.Entry})
 		}
 	}
 	if manager.Cut > 0 && manager.Cut < len(segments) {

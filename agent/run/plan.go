@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
@@ -31,13 +31,13 @@ func (e *ConfigError) Error() string { return e.Diagnostics.Error() }
 // error; the others are planned all the same. The error is ErrNoTarget,
 // *ConfigError, or that of the context; *PluginError, or several of them joined,
 // where no task has a plugin that can be used.
-func Plan(ctx context.Context, order Order) (ledger.Record, error) {
+func Plan(ctx context.Context, order Order) (record.Record, error) {
 	r := newPlanner(order)
 	defer r.stop()
 	return r.plan(ctx)
 }
 
-func (r *planner) plan(ctx context.Context) (ledger.Record, error) {
+func (r *planner) plan(ctx context.Context) (record.Record, error) {
 	record := r.head(connect.Plan)
 	jobs, err := r.ready(ctx)
 	if err != nil {
@@ -191,7 +191,7 @@ func unique(list policies.Diagnostics) policies.Diagnostics {
 
 // each hands the jobs of one target after the other to do, several targets at
 // a time, and gives what became of each job.
-func (r *planner) each(ctx context.Context, jobs []job, do func(context.Context, []job, []ledger.Target)) []ledger.Target {
+func (r *planner) each(ctx context.Context, jobs []job, do func(context.Context, []job, []record.Target)) []record.Target {
 	type span struct{ from, to int }
 	var targets []span
 	for i, j := range jobs {
@@ -200,7 +200,7 @@ func (r *planner) each(ctx context.Context, jobs []job, do func(context.Context,
 		}
 		targets[len(targets)-1].to = i + 1
 	}
-	results := make([]ledger.Target, len(jobs))
+	results := make([]record.Target, len(jobs))
 	sideBySide(targetsAtOnce, targets, func(s span) { do(ctx, jobs[s.from:s.to], results[s.from:s.to]) })
 	return results
 }
@@ -208,7 +208,7 @@ func (r *planner) each(ctx context.Context, jobs []job, do func(context.Context,
 // planTarget plans all policies of one target on one observation, different plugins
 // side by side: none changes anything, so that none depends on what another came to,
 // and a question that several have is put once (observation).
-func (r *planner) planTarget(ctx context.Context, jobs []job, out []ledger.Target) {
+func (r *planner) planTarget(ctx context.Context, jobs []job, out []record.Target) {
 	if !slices.ContainsFunc(jobs, func(j job) bool { return j.failed == nil }) {
 		for i, j := range jobs {
 			out[i] = r.failed(j, j.failed)
@@ -252,7 +252,7 @@ func (r *planner) observing(ctx context.Context, target mq.Target, do func(*obse
 // the host itself saw at that moment.
 type jobPlan struct {
 	plan    plugins.Plan
-	record  ledger.Target
+	record  record.Target
 	seen    look
 	blocked bool // nothing of it may be done
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -178,14 +178,14 @@ policy "two" {
 // answers, and the target is asked once.
 func TestOneObservation(t *testing.T) {
 	started := newKeepers()
-	record, err := Plan(t.Context(), order(t, twoPolicies, started))
+	rec, err := Plan(t.Context(), order(t, twoPolicies, started))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(record.Targets) != 2 || started.starts.Load() != 1 {
-		t.Fatalf("%d targets by %d starts, want 2 by 1", len(record.Targets), started.starts.Load())
+	if len(rec.Targets) != 2 || started.starts.Load() != 1 {
+		t.Fatalf("%d targets by %d starts, want 2 by 1", len(rec.Targets), started.starts.Load())
 	}
-	for _, target := range record.Targets {
+	for _, target := range rec.Targets {
 		if got, want := target.Recovery.Restart.Source, "first then second"; got != want {
 			t.Errorf("policy %s saw %q, want %q", target.Policy, got, want)
 		}
@@ -193,7 +193,7 @@ func TestOneObservation(t *testing.T) {
 			t.Errorf("policy %s, unanswered:\n%s", target.Policy, diff)
 		}
 	}
-	one, two := record.Targets[0], record.Targets[1]
+	one, two := rec.Targets[0], rec.Targets[1]
 	// The host itself can't see on these answers that anything may go.
 	if one.Totals.Delete != 0 || one.Totals.Hold != 1 || two.Totals.Delete != 0 || two.Totals.Hold != 1 {
 		t.Errorf("totals %+v and %+v", one.Totals, two.Totals)
@@ -204,8 +204,8 @@ func TestOneObservation(t *testing.T) {
 	if want := "DLTJRNRCV JRNRCV(LIB/AMQA000001) DLTOPT(*IGNINQMSG)"; len(one.Actions) != 1 || one.Actions[0].Command != want || one.Actions[0].Outcome != "skipped" {
 		t.Errorf("actions %+v, want %s", one.Actions, want)
 	}
-	if !record.DryRun || record.Run.Mode != "plan" {
-		t.Errorf("a plan that does not say so: %+v", record.Run)
+	if !rec.DryRun || rec.Run.Mode != "plan" {
+		t.Errorf("a plan that does not say so: %+v", rec.Run)
 	}
 }
 
@@ -215,14 +215,14 @@ func TestTasksOfATargetBesideEachOther(t *testing.T) {
 	started := newKeepers()
 	started.meet = new(sync.WaitGroup)
 	started.meet.Add(2)
-	record, err := Plan(t.Context(), order(t, strings.Replace(twoPolicies, `"keeper"`, `"other"`, 1), started))
+	rec, err := Plan(t.Context(), order(t, strings.Replace(twoPolicies, `"keeper"`, `"other"`, 1), started))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(record.Targets) != 2 || record.Targets[0].Policy != "one" || record.Targets[1].Policy != "two" {
-		t.Fatalf("%d targets, or in another order", len(record.Targets))
+	if len(rec.Targets) != 2 || rec.Targets[0].Policy != "one" || rec.Targets[1].Policy != "two" {
+		t.Fatalf("%d targets, or in another order", len(rec.Targets))
 	}
-	for _, target := range record.Targets {
+	for _, target := range rec.Targets {
 		if got, want := target.Recovery.Restart.Source, "first then second"; got != want {
 			t.Errorf("policy %s saw %q, want %q", target.Policy, got, want)
 		}
@@ -232,12 +232,12 @@ func TestTasksOfATargetBesideEachOther(t *testing.T) {
 // Identical observations give identical records, but for run.
 func TestSameObservationSameRecord(t *testing.T) {
 	text := func() string {
-		record, err := Plan(t.Context(), order(t, twoPolicies, newKeepers()))
+		rec, err := Plan(t.Context(), order(t, twoPolicies, newKeepers()))
 		if err != nil {
 			t.Fatal(err)
 		}
-		record.Run = ledger.Run{}
-		out, err := json.Marshal(record)
+		rec.Run = record.Run{}
+		out, err := json.Marshal(rec)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -255,12 +255,12 @@ func TestPluginDies(t *testing.T) {
 		t.Run(fmt.Sprint(test.deaths), func(t *testing.T) {
 			started := newKeepers()
 			started.dies.Store(int64(test.deaths))
-			record, err := Plan(t.Context(), order(t, twoPolicies, started))
+			rec, err := Plan(t.Context(), order(t, twoPolicies, started))
 			if err != nil {
 				t.Fatal(err)
 			}
 			failed := 0
-			for _, target := range record.Targets {
+			for _, target := range rec.Targets {
 				if target.Error != "" {
 					failed++
 					if len(target.Actions) > 0 || len(target.Segments) > 0 {
@@ -271,8 +271,8 @@ func TestPluginDies(t *testing.T) {
 			if int(started.starts.Load()) != test.starts || failed != test.failed {
 				t.Errorf("%d starts, %d failed; want %d and %d", started.starts.Load(), failed, test.starts, test.failed)
 			}
-			if want := map[bool]string{true: "failed", false: "planned"}[failed > 0]; record.Run.Outcome != want {
-				t.Errorf("outcome %s, want %s", record.Run.Outcome, want)
+			if want := map[bool]string{true: "failed", false: "planned"}[failed > 0]; rec.Run.Outcome != want {
+				t.Errorf("outcome %s, want %s", rec.Run.Outcome, want)
 			}
 		})
 	}
@@ -318,9 +318,9 @@ func TestMistakes(t *testing.T) {
 	t.Run("connection", func(t *testing.T) {
 		o := order(t, twoPolicies, newKeepers())
 		o.Gate = connect.Gate{}
-		record, err := Plan(t.Context(), o)
-		if err != nil || record.Targets[0].Error == "" {
-			t.Errorf("error %v, record %+v; want a target with its error", err, record.Targets)
+		rec, err := Plan(t.Context(), o)
+		if err != nil || rec.Targets[0].Error == "" {
+			t.Errorf("error %v, record %+v; want a target with its error", err, rec.Targets)
 		}
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -31,8 +31,8 @@ func TestBrokenPromise(t *testing.T) {
 		{[3]string{first, first, first}, [3]string{first, never, first}, "rebuild of a damaged object: promised restore first, and it is impossible now"},
 	}
 	for _, test := range tests {
-		promise := ledger.Promise{Restart: test.promised[0], Rebuild: test.promised[1], StartUpDamage: test.promised[2]}
-		var found ledger.Outlook
+		promise := record.Promise{Restart: test.promised[0], Rebuild: test.promised[1], StartUpDamage: test.promised[2]}
+		var found record.Outlook
 		found.Restart.Ready, found.Rebuild.Ready, found.StartUpDamage.Ready = test.found[0], test.found[1], test.found[2]
 		if got := brokenPromise(promise, found); (got == "") != (test.says == "") || !strings.HasPrefix(got, test.says) {
 			t.Errorf("promised %v, found %v: %q, want %q", test.promised, test.found, got, test.says)

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -186,24 +187,24 @@ func (p *pruner) prune(ctx context.Context) ([]store.Fate, error) {
 }
 
 // begun writes down what is to go.
-func (p *pruner) begun(fates []store.Fate) ledger.Record {
-	t := ledger.Target{
+func (p *pruner) begun(fates []store.Fate) record.Record {
+	t := record.Target{
 		Name: p.order.Target.Name, Platform: string(p.order.Target.Platform), Policy: "by hand", Task: pruning,
-		Recovery: ledger.Recovery{Needs: []ledger.Point{}, Outlook: unknownOutlook()},
-		Segments: []ledger.Segment{}, Objects: []ledger.Object{}, Actions: []ledger.Action{},
-		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []ledger.Picture{},
+		Recovery: record.Recovery{Needs: []record.Point{}, Outlook: unknownOutlook()},
+		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
+		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
 	}
 	for _, f := range fates {
 		if f.Goes {
-			t.Actions = append(t.Actions, ledger.Action{
+			t.Actions = append(t.Actions, record.Action{
 				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(f.Entry.Copy),
 				QueueManager: p.order.Target.Name, After: []string{}, Reason: f.Why, Outcome: string(plugins.Planned),
 			})
 		}
 	}
-	return ledger.Record{Schema: ledger.Schema, Targets: []ledger.Target{t}, Run: ledger.Run{
+	return record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{
 		ID: p.ID, Mode: pruning, Host: p.Host, Started: p.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
-		Simulated: p.Simulated, Plugins: []ledger.Plugin{},
+		Simulated: p.Simulated, Plugins: []record.Plugin{},
 	}}
 }
 
@@ -212,7 +213,7 @@ func copyName(c recovery.Copy) string {
 	return fmt.Sprintf("%s in store %s, SHA-256 %s", c.Segment, c.Store, c.SHA256)
 }
 
-func (p *pruner) ended(record *ledger.Record, fates []store.Fate, failed error) {
+func (p *pruner) ended(record *record.Record, fates []store.Fate, failed error) {
 	gone := make(map[string]bool)
 	for _, f := range fates {
 		gone[copyName(f.Entry.Copy)] = f.Gone

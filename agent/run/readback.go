@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -22,7 +22,7 @@ func (a *applier) readBack(ctx context.Context) error {
 	if err := a.remember(ctx, a.job, seen); err != nil {
 		return err
 	}
-	back := &ledger.ReadBack{}
+	back := &record.ReadBack{}
 	back.Segments, back.Bytes = seen.present()
 	for id, bytes := range a.deleted {
 		if there, ok := seen.segment(id); ok && there.Fingerprint == a.fingerprints[id] {
@@ -51,10 +51,10 @@ func (a *applier) readBack(ctx context.Context) error {
 
 // brokenPromise says which recovery would not be what the policy promises, by
 // what is on the system and in the stores now; empty: none.
-func brokenPromise(p ledger.Promise, found ledger.Outlook) string {
+func brokenPromise(p record.Promise, found record.Outlook) string {
 	for _, one := range []struct {
 		name, promised string
-		found          ledger.Readiness
+		found          record.Readiness
 	}{
 		{"restart", p.Restart, found.Restart}, {"rebuild of a damaged object", p.Rebuild, found.Rebuild},
 		{"restart with a start-up object damaged", p.StartUpDamage, found.StartUpDamage},
@@ -73,7 +73,7 @@ func brokenPromise(p ledger.Promise, found ledger.Outlook) string {
 // The new plan's actions are ignored.
 func (a *applier) reassess(ctx context.Context) {
 	t := a.record
-	notDone := func(action ledger.Action) bool { return action.Outcome != string(plugins.Done) }
+	notDone := func(action record.Action) bool { return action.Outcome != string(plugins.Done) }
 	if !a.job.info().ObserveOnDemand || !t.NoLog || !critical(*t) || a.job.kept != nil ||
 		len(t.Actions) == 0 || slices.ContainsFunc(t.Actions, notDone) {
 		return
@@ -102,7 +102,7 @@ func (a *applier) reassess(ctx context.Context) {
 }
 
 // hasNewMissingData reports whether a later plan lacks data that an earlier one had.
-func hasNewMissingData(earlier, later ledger.Target) bool {
+func hasNewMissingData(earlier, later record.Target) bool {
 	missing := []finding.Code{finding.NotAnswered, finding.NotChecked, finding.FactsUnreadable}
 	return slices.ContainsFunc(later.Unanswered, func(q string) bool { return !slices.Contains(earlier.Unanswered, q) }) ||
 		slices.ContainsFunc(later.Findings, func(f finding.Finding) bool {

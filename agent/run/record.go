@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -14,23 +15,23 @@ import (
 )
 
 // blank gives what is known of a job before it is planned.
-func (r *planner) blank(j job) ledger.Target {
-	return ledger.Target{
+func (r *planner) blank(j job) record.Target {
+	return record.Target{
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
 		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.OwnAllow().Words(),
-		Recovery: ledger.Recovery{Needs: []ledger.Point{}, Promise: promise(promisedOn(j)), Outlook: unknownOutlook()},
-		Segments: []ledger.Segment{}, Objects: []ledger.Object{}, Actions: []ledger.Action{},
-		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []ledger.Picture{},
+		Recovery: record.Recovery{Needs: []record.Point{}, Promise: promise(promisedOn(j)), Outlook: unknownOutlook()},
+		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
+		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
 	}
 }
 
-func unknownOutlook() ledger.Outlook {
+func unknownOutlook() record.Outlook {
 	return outlookOf(recovery.Outlook{})
 }
 
 // failed records a job that could not be planned.
-func (r *planner) failed(j job, err error) ledger.Target {
+func (r *planner) failed(j job, err error) record.Target {
 	t := r.blank(j)
 	t.Error, t.Failure = err.Error(), failureOf(err)
 	if held := new(ledger.Held); errors.As(err, &held) {
@@ -42,7 +43,7 @@ func (r *planner) failed(j job, err error) ledger.Target {
 }
 
 // record writes down a plan.
-func (r *planner) record(j job, plan plugins.Plan, unanswered []string) ledger.Target {
+func (r *planner) record(j job, plan plugins.Plan, unanswered []string) record.Target {
 	t := r.blank(j)
 	t.Unanswered = append(t.Unanswered, unanswered...)
 	t.NoLog = len(plan.Decision.Managers) == 0
@@ -55,7 +56,7 @@ func (r *planner) record(j job, plan plugins.Plan, unanswered []string) ledger.T
 		recordManager(&t, manager)
 	}
 	for _, o := range plan.Objects {
-		t.Objects = append(t.Objects, ledger.Object(o))
+		t.Objects = append(t.Objects, record.Object(o))
 	}
 	for _, p := range plan.Pictures {
 		t.Pictures = append(t.Pictures, drawing(p))
@@ -68,14 +69,14 @@ func (r *planner) record(j job, plan plugins.Plan, unanswered []string) ledger.T
 	return t
 }
 
-func recordManager(t *ledger.Target, manager recovery.ManagerDecision) {
+func recordManager(t *record.Target, manager recovery.ManagerDecision) {
 	inv := manager.Inventory
 	if !inv.Observed.IsZero() {
 		t.Observed = inv.Observed.Format(time.RFC3339)
 	}
 	for i, s := range inv.Segments {
 		v := manager.Verdicts[i]
-		t.Segments = append(t.Segments, ledger.Segment{
+		t.Segments = append(t.Segments, record.Segment{
 			Name: s.ID.Name, Library: s.ID.Library, QueueManager: s.ID.QueueManager,
 			Verdict: v.Kind.String(), Reason: v.Reason, Why: v.Why,
 			Bytes: s.Bytes, State: s.State.String(), Opened: s.Opened,
@@ -83,7 +84,7 @@ func recordManager(t *ledger.Target, manager recovery.ManagerDecision) {
 		count(&t.Totals, s, v)
 	}
 	for _, need := range inv.Needs {
-		point := ledger.Point{Kind: need.Kind.String(), QueueManager: inv.QueueManager, Segment: need.Name, Position: need.Entry, Source: need.Source}
+		point := record.Point{Kind: need.Kind.String(), QueueManager: inv.QueueManager, Segment: need.Name, Position: need.Entry, Source: need.Source}
 		t.Recovery.Needs = append(t.Recovery.Needs, point)
 	}
 	t.Recovery.Restart = cmp.Or(t.Recovery.Restart, oldestPoint(inv, recovery.Restart))
@@ -96,7 +97,7 @@ func recordManager(t *ledger.Target, manager recovery.ManagerDecision) {
 
 // oldestPoint gives the oldest recovery point of a kind; nil when none is
 // known.
-func oldestPoint(inv recovery.Inventory, kind recovery.NeedKind) *ledger.Point {
+func oldestPoint(inv recovery.Inventory, kind recovery.NeedKind) *record.Point {
 	var oldest *recovery.Need
 	for i := range inv.Needs {
 		if n := &inv.Needs[i]; n.Kind == kind && (oldest == nil || n.From < oldest.From) {
@@ -106,7 +107,7 @@ func oldestPoint(inv recovery.Inventory, kind recovery.NeedKind) *ledger.Point {
 	if oldest == nil {
 		return nil
 	}
-	return &ledger.Point{Kind: kind.String(), QueueManager: inv.QueueManager, Segment: oldest.Name, Position: oldest.Entry, Source: oldest.Source}
+	return &record.Point{Kind: kind.String(), QueueManager: inv.QueueManager, Segment: oldest.Name, Position: oldest.Entry, Source: oldest.Source}
 }
 
 // promisedOn gives the strategy whose promise holds on a target. On z/OS nothing
@@ -118,28 +119,28 @@ func promisedOn(j job) recovery.Strategy {
 	return j.task.Strategy
 }
 
-func promise(s recovery.Strategy) ledger.Promise {
+func promise(s recovery.Strategy) record.Promise {
 	promised := s.Promised()
-	return ledger.Promise{
+	return record.Promise{
 		Restart:       promised.Restart.Ready.String(),
 		Rebuild:       promised.Rebuild.Ready.String(),
 		StartUpDamage: promised.StartUpDamage.Ready.String(),
 	}
 }
 
-func outlookOf(o recovery.Outlook) ledger.Outlook {
-	return ledger.Outlook{Restart: readiness(o.Restart), Rebuild: readiness(o.Rebuild), StartUpDamage: readiness(o.StartUpDamage)}
+func outlookOf(o recovery.Outlook) record.Outlook {
+	return record.Outlook{Restart: readiness(o.Restart), Rebuild: readiness(o.Rebuild), StartUpDamage: readiness(o.StartUpDamage)}
 }
 
-func readiness(r recovery.Recovery) ledger.Readiness {
-	return ledger.Readiness{
+func readiness(r recovery.Recovery) record.Readiness {
+	return record.Readiness{
 		Ready: r.Ready.String(), Needs: r.Needs, OnSystem: r.OnSystem, InStore: r.InStore,
 		Missing: r.Missing, First: r.First, Last: r.Last,
 	}
 }
 
 // count adds one segment to the totals.
-func count(t *ledger.Totals, s recovery.Segment, v recovery.Verdict) {
+func count(t *record.Totals, s recovery.Segment, v recovery.Verdict) {
 	if s.State != recovery.Absent {
 		t.Segments++
 	}
@@ -185,11 +186,11 @@ func (r *planner) findings(j job, plan plugins.Plan) []finding.Finding {
 }
 
 // actions writes down the steps with the statements that carry them out.
-func (r *planner) actions(j job, plan plugins.Plan) []ledger.Action {
+func (r *planner) actions(j job, plan plugins.Plan) []record.Action {
 	unsaved := unsavedSegments(plan)
-	list := make([]ledger.Action, 0, len(plan.Actions))
+	list := make([]record.Action, 0, len(plan.Actions))
 	for _, a := range plan.Actions {
-		step := ledger.Action{
+		step := record.Action{
 			ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
 			After: append([]string{}, a.After...), Reason: a.Reason, Outcome: string(plugins.Planned),
 		}
@@ -236,7 +237,7 @@ func unsavedSegments(plan plugins.Plan) map[recovery.SegmentID]bool {
 }
 
 // finish adds up the totals and says how the run ended, the worst first.
-func finish(record *ledger.Record) {
+func finish(record *record.Record) {
 	worst := map[string]int{LeftAlone: 0, Planned: 1, Applied: 1, InPart: 2, Failed: 3}
 	record.Run.Outcome = LeftAlone
 	for _, t := range record.Targets {
@@ -247,7 +248,7 @@ func finish(record *ledger.Record) {
 	}
 }
 
-func add(sum *ledger.Totals, t ledger.Totals) {
+func add(sum *record.Totals, t record.Totals) {
 	sum.Segments += t.Segments
 	sum.Delete += t.Delete
 	sum.Archive += t.Archive

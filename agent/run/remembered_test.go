@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -86,7 +86,7 @@ func TestAnotherOfItsNameIsNotListedAgain(t *testing.T) {
 	s.must(err)
 	first := seen.Inventories[0].Segments[0]
 	for fingerprint, deleted := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
-		a.record = &ledger.Target{}
+		a.record = &record.Target{}
 		a.deleted = map[recovery.SegmentID]int64{first.ID: 100}
 		a.fingerprints = map[recovery.SegmentID]string{first.ID: fingerprint}
 		s.must(a.readBack(t.Context()))

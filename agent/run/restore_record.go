@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -24,23 +25,23 @@ const copyObject = "copy"
 // begun writes down what is to be restored. Its target has no time of
 // observation: a restore does not make a target known (Ledger.Known), since it
 // says nothing of what may go.
-func (r *restorer) begun(wanted []stored, list []Restored) ledger.Record {
-	t := ledger.Target{
+func (r *restorer) begun(wanted []stored, list []Restored) record.Record {
+	t := record.Target{
 		Name: r.order.Target.Name, Platform: string(r.order.Target.Platform), Policy: "by hand", Task: restoring,
-		Recovery: ledger.Recovery{Needs: []ledger.Point{}, Outlook: unknownOutlook()},
-		Segments: []ledger.Segment{}, Objects: []ledger.Object{}, Actions: []ledger.Action{},
-		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []ledger.Picture{},
+		Recovery: record.Recovery{Needs: []record.Point{}, Outlook: unknownOutlook()},
+		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
+		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
 	}
 	for _, k := range wanted {
 		for _, c := range k.copies {
-			t.Objects = append(t.Objects, ledger.Object{
+			t.Objects = append(t.Objects, record.Object{
 				Kind: copyObject, Name: k.id().String(), Owner: c.Store, Verdict: "restore", Reason: "asked for by " + r.By,
 				Facts: map[string]string{"opened": c.Opened, "closed": c.Closed, "sha256": c.SHA256},
 			})
 		}
 	}
 	for i, one := range list {
-		step := ledger.Action{
+		step := record.Action{
 			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: one.Name(), QueueManager: one.Segment.QueueManager,
 			After: []string{}, Reason: "asked for by " + r.By, Outcome: string(one.State), Evidence: one.Evidence,
 		}
@@ -49,14 +50,14 @@ func (r *restorer) begun(wanted []stored, list []Restored) ledger.Record {
 		}
 		t.Actions = append(t.Actions, step)
 	}
-	return ledger.Record{Schema: ledger.Schema, Targets: []ledger.Target{t}, Run: ledger.Run{
+	return record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{
 		ID: r.ID, Mode: restoring, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
-		Simulated: r.Simulated, Plugins: []ledger.Plugin{},
+		Simulated: r.Simulated, Plugins: []record.Plugin{},
 	}}
 }
 
 // ended completes the record.
-func ended(record *ledger.Record, list []Restored, now time.Time) {
+func ended(record *record.Record, list []Restored, now time.Time) {
 	for i, one := range list {
 		step := &record.Targets[0].Actions[i]
 		step.Outcome, step.Evidence = string(one.State), one.Evidence
@@ -109,7 +110,7 @@ func (r *restorer) tidyUp(ctx context.Context, writer connect.Writer) error {
 
 // tidyAfter takes away what one restore left, and ends its record. Only the save
 // file of the name that is the segment's own goes.
-func (r *restorer) tidyAfter(ctx context.Context, writer connect.Writer, record ledger.Record) error {
+func (r *restorer) tidyAfter(ctx context.Context, writer connect.Writer, record record.Record) error {
 	for i := range record.Targets {
 		t := &record.Targets[i]
 		for _, o := range t.Objects {

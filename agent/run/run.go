@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -34,35 +35,35 @@ const (
 // ledger.ErrTaken of a kept plan, or one of the ledger; that of the context comes
 // with a record of what was done before, and *PluginError, or several of them
 // joined, with a record in which every target failed by it.
-func Run(ctx context.Context, order Order) (ledger.Record, error) {
+func Run(ctx context.Context, order Order) (record.Record, error) {
 	if order.Ledger == nil {
-		return ledger.Record{}, ErrNoLedger
+		return record.Record{}, ErrNoLedger
 	}
 	order.Lease = cmp.Or(order.Lease, defaultLease)
 	order.By = cmp.Or(order.By, order.Host, "mqhk")
 	r := newPlanner(order)
 	r.recorded = true
 	defer r.stop()
-	record := r.head(order.Gate.Mode())
+	rec := r.head(order.Gate.Mode())
 	jobs, err := r.ready(ctx)
 	if err != nil {
-		return record, err
+		return rec, err
 	}
-	jobs, claims, err := r.claimAll(ctx, jobs, &record)
+	jobs, claims, err := r.claimAll(ctx, jobs, &rec)
 	if err == nil && r.Gate.Mode() == connect.Apply {
-		err = r.keepKept(ctx, &record)
+		err = r.keepKept(ctx, &rec)
 	}
 	if err == nil {
 		for _, j := range jobs { // whoever looks meanwhile, or after its death, sees what it was about
-			record.Targets = append(record.Targets, r.blank(j))
+			rec.Targets = append(rec.Targets, r.blank(j))
 		}
-		err = order.Ledger.Begin(ctx, record)
+		err = order.Ledger.Begin(ctx, rec)
 	}
 	if err == nil {
-		record.Targets = r.each(ctx, jobs, r.target)
-		jobs, claims = r.leave(ctx, jobs, claims, &record)
-		r.end(ctx, &record)
-		err = order.Ledger.Finish(context.WithoutCancel(ctx), record)
+		rec.Targets = r.each(ctx, jobs, r.target)
+		jobs, claims = r.leave(ctx, jobs, claims, &rec)
+		r.end(ctx, &rec)
+		err = order.Ledger.Finish(context.WithoutCancel(ctx), rec)
 		if errors.As(err, new(*ledger.Broken)) { // what was done is recorded; the record says that something is wrong
 			r.Log.Error("the ledger is not as it was left; mqhk history verify says more", "err", err)
 			err = nil
@@ -71,7 +72,7 @@ func Run(ctx context.Context, order Order) (ledger.Record, error) {
 	for i, c := range claims {
 		outcome := Failed
 		if err == nil {
-			outcome = outcomeOf(record.Targets[i], record.DryRun)
+			outcome = outcomeOf(rec.Targets[i], rec.DryRun)
 		}
 		if ctx.Err() != nil && outcome != Applied && outcome != Planned {
 			outcome = Interrupted
@@ -82,43 +83,43 @@ func Run(ctx context.Context, order Order) (ledger.Record, error) {
 		r.release(ctx, c, outcome)
 	}
 	if err != nil {
-		return record, fmt.Errorf("recording the run: %w", err)
+		return rec, fmt.Errorf("recording the run: %w", err)
 	}
-	return record, cmp.Or(ctx.Err(), noneUsable(jobs))
+	return rec, cmp.Or(ctx.Err(), noneUsable(jobs))
 }
 
 // head begins the record.
-func (r *planner) head(mode connect.Mode) ledger.Record {
+func (r *planner) head(mode connect.Mode) record.Record {
 	word := "plan"
 	if mode == connect.Apply {
 		word = "apply"
 	}
-	return ledger.Record{Schema: ledger.Schema, DryRun: mode != connect.Apply, Targets: []ledger.Target{}, Run: ledger.Run{
+	return record.Record{Schema: record.Schema, DryRun: mode != connect.Apply, Targets: []record.Target{}, Run: record.Run{
 		ID: r.ID, Mode: word, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
-		Simulated: r.Simulated, Key: r.Key, Late: r.Late, Plugins: []ledger.Plugin{},
+		Simulated: r.Simulated, Key: r.Key, Late: r.Late, Plugins: []record.Plugin{},
 	}}
 }
 
 // end completes the record.
-func (r *planner) end(ctx context.Context, record *ledger.Record) {
-	record.Run.Plugins = r.plugins()
-	record.Run.Finished = r.Now().Format(time.RFC3339)
-	finish(record)
-	if record.Run.Outcome == LeftAlone {
-		for _, s := range record.Run.Skipped {
+func (r *planner) end(ctx context.Context, rec *record.Record) {
+	rec.Run.Plugins = r.plugins()
+	rec.Run.Finished = r.Now().Format(time.RFC3339)
+	finish(rec)
+	if rec.Run.Outcome == LeftAlone {
+		for _, s := range rec.Run.Skipped {
 			if !s.Fired {
 				return
 			}
 		}
 	}
 	if ctx.Err() != nil {
-		record.Run.Outcome = Interrupted
+		rec.Run.Outcome = Interrupted
 	}
 }
 
 // claimAll claims the jobs, each for this firing, and notes those that others
 // have.
-func (r *planner) claimAll(ctx context.Context, jobs []job, record *ledger.Record) ([]job, []*claim, error) {
+func (r *planner) claimAll(ctx context.Context, jobs []job, rec *record.Record) ([]job, []*claim, error) {
 	var mine []job
 	var claims []*claim
 	for _, j := range jobs {
@@ -126,9 +127,9 @@ func (r *planner) claimAll(ctx context.Context, jobs []job, record *ledger.Recor
 		var held *ledger.Held
 		switch {
 		case errors.As(err, &held):
-			record.Run.Skipped = append(record.Run.Skipped, ledger.Skipped{Target: j.target.Name, Task: j.name(), Why: held.Error(), Until: held.Until.UTC().Format(time.RFC3339)})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Why: held.Error(), Until: held.Until.UTC().Format(time.RFC3339)})
 		case errors.Is(err, ledger.ErrFired):
-			record.Run.Skipped = append(record.Run.Skipped, ledger.Skipped{Target: j.target.Name, Task: j.name(), Why: ledger.ErrFired.Error(), Fired: true})
+			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Why: ledger.ErrFired.Error(), Fired: true})
 		case err != nil:
 			return mine, claims, err
 		default:
@@ -142,25 +143,25 @@ func (r *planner) claimAll(ctx context.Context, jobs []job, record *ledger.Recor
 // leave takes out of a record the targets on which others were at work: they
 // are left to them, and the firing can be claimed again. It gives the rest of the
 // jobs, and the claims of these.
-func (r *planner) leave(ctx context.Context, jobs []job, claims []*claim, record *ledger.Record) ([]job, []*claim) {
-	var targets []ledger.Target
+func (r *planner) leave(ctx context.Context, jobs []job, claims []*claim, rec *record.Record) ([]job, []*claim) {
+	var targets []record.Target
 	var rest []job
 	var mine []*claim
-	for i, t := range record.Targets {
+	for i, t := range rec.Targets {
 		if t.Failure != FailedClaim {
 			targets, rest, mine = append(targets, t), append(rest, jobs[i]), append(mine, claims[i])
 			continue
 		}
-		record.Run.Skipped = append(record.Run.Skipped, ledger.Skipped{Target: t.Name, Task: jobs[i].name(), Why: t.Error, Until: r.busyUntil[t.Name]})
+		rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: t.Name, Task: jobs[i].name(), Why: t.Error, Until: r.busyUntil[t.Name]})
 		r.release(ctx, claims[i], Interrupted)
 	}
-	record.Targets = append([]ledger.Target{}, targets...)
+	rec.Targets = append([]record.Target{}, targets...)
 	return rest, mine
 }
 
 // target carries out the jobs of one target: planned on one observation, or
 // applied one after the other.
-func (r *planner) target(ctx context.Context, jobs []job, out []ledger.Target) {
+func (r *planner) target(ctx context.Context, jobs []job, out []record.Target) {
 	if r.Gate.Mode() != connect.Apply {
 		r.planTarget(ctx, jobs, out)
 		return
@@ -174,7 +175,7 @@ func (r *planner) target(ctx context.Context, jobs []job, out []ledger.Target) {
 }
 
 // outcomeOf says what came of one task on one target.
-func outcomeOf(t ledger.Target, dry bool) string {
+func outcomeOf(t record.Target, dry bool) string {
 	if t.Error != "" {
 		return Failed
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // PluginError says that a plugin could not be started, or failed.
@@ -111,11 +111,11 @@ func (r *planner) stop() {
 }
 
 // plugins gives those that the run started, for its record.
-func (r *planner) plugins() []ledger.Plugin {
-	list := make([]ledger.Plugin, 0, len(r.started))
+func (r *planner) plugins() []record.Plugin {
+	list := make([]record.Plugin, 0, len(r.started))
 	for name, p := range r.started {
 		list = append(list, pluginOf(name, p))
 	}
-	slices.SortFunc(list, func(a, b ledger.Plugin) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(list, func(a, b record.Plugin) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }

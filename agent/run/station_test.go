@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -211,7 +212,7 @@ func (s *station) order(mode connect.Mode, policy string) Order {
 
 // run carries out a policy; an apply is preceded by the plan that makes the
 // target known.
-func (s *station) run(mode connect.Mode, policy string) ledger.Record {
+func (s *station) run(mode connect.Mode, policy string) record.Record {
 	s.t.Helper()
 	record, err := Run(s.t.Context(), s.order(mode, policy))
 	s.must(err)
@@ -268,7 +269,7 @@ func (h asHost) Progress(_, _ int64, what string) { h.say(what) }
 func (asHost) Log() *slog.Logger                  { return slog.New(slog.DiscardHandler) }
 
 // outcomes writes the actions of a record as "delete AMQA000001 done".
-func outcomes(t ledger.Target) string {
+func outcomes(t record.Target) string {
 	var b strings.Builder
 	for _, a := range t.Actions {
 		_, name, _ := strings.Cut(a.Object, "/")
@@ -277,6 +278,6 @@ func outcomes(t ledger.Target) string {
 	return b.String()
 }
 
-func hasFinding(t ledger.Target, code finding.Code) bool {
+func hasFinding(t record.Target, code finding.Code) bool {
 	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == code })
 }

@@ -8,14 +8,14 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
 // without runs a policy with a store that does not say same_filesystem, over the
 // connection as a command makes it.
-func (s *extentSite) without(mode connect.Mode, prefix []string) ledger.Record {
+func (s *extentSite) without(mode connect.Mode, prefix []string) record.Record {
 	s.t.Helper()
 	strict, err := store.NewDirectory(store.Settings{Name: "vault", Path: s.vault})
 	s.must(err)
@@ -32,7 +32,7 @@ func (s *extentSite) without(mode connect.Mode, prefix []string) ledger.Record {
 // can know it: nothing that needs it is shown as going, and an apply says so
 // once, and does what needs no copy.
 func TestUnfitStoreIsPlanned(t *testing.T) {
-	unfit := func(target ledger.Target) {
+	unfit := func(target record.Target) {
 		t.Helper()
 		var said []string
 		for _, f := range target.Findings {

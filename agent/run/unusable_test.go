@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
 // byPlugin gives what became of the tasks of each plugin: "done", or the error.
-func byPlugin(record ledger.Record) map[string][]string {
+func byPlugin(record record.Record) map[string][]string {
 	said := make(map[string][]string)
 	for _, t := range record.Targets {
 		word := "planned"

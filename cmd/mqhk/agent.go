@@ -10,7 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
@@ -88,16 +88,16 @@ func (w *work) changeable(tasks []agent.Task) error {
 
 // fire gives what the agent calls for each firing.
 func (w *work) fire(s selection) agent.Runner {
-	return func(ctx context.Context, f agent.Firing) (ledger.Record, error) {
+	return func(ctx context.Context, f agent.Firing) (record.Record, error) {
 		one := &work{app: w.app, configuration: w.configuration, configChanged: w.configChanged, known: w.known}
 		one.chosen = append(one.chosen, f.Task.Policy)
 		var err error
 		if one.found, err = w.reachAgain(ctx, s); err != nil {
-			return ledger.Record{}, err
+			return record.Record{}, err
 		}
 		order, err := one.order(f.Task.Mode())
 		if err != nil {
-			return ledger.Record{}, err
+			return record.Record{}, err
 		}
 		order.Targets = f.Task.Targets
 		order.Key, order.Late, order.Lease = f.Key, f.Late > 0, agent.Lease

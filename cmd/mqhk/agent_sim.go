@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/sim"
 )
@@ -19,7 +19,7 @@ type simulation struct {
 	until  time.Time
 	jobs   []siteJob // in order of time
 	// onRun is called after each run. An error ends the simulation.
-	onRun func(agent.Firing, ledger.Record) error
+	onRun func(agent.Firing, record.Record) error
 
 	now time.Time // the estate's clock catches up with it before a run or job
 }
@@ -43,7 +43,7 @@ func (s *simulation) run(ctx context.Context, a *app, selected selection) error 
 	defer stop(nil)
 	err := a.withAgent(ctx, selected, func(daemon *agent.Agent) error {
 		fire := daemon.Run
-		daemon.Run = func(ctx context.Context, f agent.Firing) (ledger.Record, error) {
+		daemon.Run = func(ctx context.Context, f agent.Firing) (record.Record, error) {
 			record, err := s.fire(ctx, f, fire)
 			if err != nil {
 				stop(fmt.Errorf("task %s at %s: %w", f.Task.Name(), f.Key, err))
@@ -77,9 +77,9 @@ func (s *simulation) run(ctx context.Context, a *app, selected selection) error 
 }
 
 // fire performs one run at the current time.
-func (s *simulation) fire(ctx context.Context, f agent.Firing, run agent.Runner) (ledger.Record, error) {
+func (s *simulation) fire(ctx context.Context, f agent.Firing, run agent.Runner) (record.Record, error) {
 	if err := s.catchUp(ctx); err != nil {
-		return ledger.Record{}, err
+		return record.Record{}, err
 	}
 	record, err := run(ctx, f)
 	if err != nil {

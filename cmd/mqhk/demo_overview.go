@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -125,7 +125,7 @@ func runLine(when, target, plugin, result string) string {
 }
 
 // printRun prints the result of a run and saves its report.
-func (s *stage) printRun(f agent.Firing, record ledger.Record) error {
+func (s *stage) printRun(f agent.Firing, record record.Record) error {
 	name := f.At.Format("2006-01-02-1504-") + f.Task.Policy.Tasks[0].Name + ".txt"
 	var full strings.Builder
 	if err := report.Write(&full, record, report.Options{Format: report.Text}); err != nil {
@@ -143,7 +143,7 @@ func (s *stage) printRun(f agent.Firing, record ledger.Record) error {
 
 // checkRun returns an error unless a run on one target completed all its actions
 // without a critical finding, or was the mandatory first dry run.
-func checkRun(record ledger.Record) error {
+func checkRun(record record.Record) error {
 	if len(record.Targets) != 1 {
 		return fmt.Errorf("the run covered %d targets instead of one", len(record.Targets))
 	}
@@ -168,12 +168,12 @@ func checkRun(record ledger.Record) error {
 	return nil
 }
 
-func hasFinding(t ledger.Target, code finding.Code) bool {
+func hasFinding(t record.Target, code finding.Code) bool {
 	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == code })
 }
 
 // describeRun summarizes a run that passed [checkRun] in one line.
-func describeRun(record ledger.Record) string {
+func describeRun(record record.Record) string {
 	t := record.Targets[0]
 	if hasFinding(t, finding.FirstRun) {
 		return "dry run: the first run on a target changes nothing"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
@@ -64,7 +64,7 @@ func startGroupWorkload(e *sim.Estate, seed uint64) error {
 }
 
 // describeBackups summarizes a run of cfbackup.
-func describeBackups(t ledger.Target) string {
+func describeBackups(t record.Target) string {
 	var structures, members []string
 	for _, a := range t.Actions {
 		if strings.HasPrefix(a.Command, "BACKUP CFSTRUCT") {
@@ -80,12 +80,12 @@ func describeBackups(t ledger.Target) string {
 
 // describeDataSets summarizes a run of smdsexpand: the fullest data set, or the
 // fullest of those that the run changed.
-func describeDataSets(t ledger.Target) string {
+func describeDataSets(t record.Target) string {
 	text, most := "no shared message data sets", -1
-	changed := slices.ContainsFunc(t.Actions, func(a ledger.Action) bool { return a.Kind == string(plugins.KindCommand) })
+	changed := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(plugins.KindCommand) })
 	for _, o := range t.Objects {
 		used, err := strconv.Atoi(o.Facts["used_percent"])
-		i := slices.IndexFunc(t.Actions, func(a ledger.Action) bool {
+		i := slices.IndexFunc(t.Actions, func(a record.Action) bool {
 			return a.Kind == string(plugins.KindCommand) && a.Object == o.Name+"/"+o.Owner
 		})
 		if err != nil || used <= most || changed && i < 0 {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -64,8 +65,8 @@ func (s *stage) putAway(ctx context.Context, name string, args ...string) error 
 
 // recorded reads the newest run from the ledger and puts its report away under
 // a name.
-func (s *stage) recorded(ctx context.Context, name string) (ledger.Record, error) {
-	var record ledger.Record
+func (s *stage) recorded(ctx context.Context, name string) (record.Record, error) {
+	var record record.Record
 	reader := newApp(s.stdout, s.stderr)
 	reader.state = s.folder.path(demoState)
 	err := reader.withKnown(ctx, func(l *ledger.Ledger) error {
@@ -102,7 +103,7 @@ func (s *stage) recorded(ctx context.Context, name string) (ledger.Record, error
 
 // refused gives an error unless a run did nothing because it was the first on
 // its target, and the finding that says so.
-func refused(record ledger.Record) (finding.Finding, error) {
+func refused(record record.Record) (finding.Finding, error) {
 	t := record.Targets[0]
 	for _, a := range t.Actions {
 		if a.Outcome == string(plugins.Done) {
@@ -119,7 +120,7 @@ func refused(record ledger.Record) (finding.Finding, error) {
 
 // carriedOut gives an error unless all that a run planned was done, and
 // something was.
-func carriedOut(record ledger.Record) error {
+func carriedOut(record record.Record) error {
 	t := record.Targets[0]
 	for _, a := range t.Actions {
 		if a.Outcome != string(plugins.Done) {
@@ -133,7 +134,7 @@ func carriedOut(record ledger.Record) error {
 }
 
 // summary says in a sentence what an apply did.
-func summary(record ledger.Record) string {
+func summary(record record.Record) string {
 	t := record.Targets[0]
 	saved := 0
 	for _, a := range t.Actions {

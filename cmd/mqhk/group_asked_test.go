@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -64,25 +65,25 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 	must(err)
 	for samples := range slices.Chunk(g.History, len(g.DataSets)) {
 		at := samples[0].At.Format(time.RFC3339)
-		target := ledger.Target{Name: g.Name, Platform: "zos", Observed: at}
+		target := record.Target{Name: g.Name, Platform: "zos", Observed: at}
 		for i, s := range samples {
 			extents := g.DataSets[i].Catalog.Extents.Value
 			if i == len(samples)-1 {
 				extents--
 			}
-			target.Objects = append(target.Objects, ledger.Object{Kind: "data-set", Name: s.Structure, Owner: s.Owner, Facts: map[string]string{
+			target.Objects = append(target.Objects, record.Object{Kind: "data-set", Name: s.Structure, Owner: s.Owner, Facts: map[string]string{
 				"used_blocks": fmt.Sprint(s.Value.Value), "extents": fmt.Sprint(extents), "data_blocks": "9000", "hi_a_rba": "2359296000", "lowest_free": "40",
 			}})
 		}
 		for i, s := range g.Structures {
-			target.Objects = append(target.Objects, ledger.Object{Kind: "structure", Name: s.Name, Facts: map[string]string{
+			target.Objects = append(target.Objects, record.Object{Kind: "structure", Name: s.Name, Facts: map[string]string{
 				"size_used": fmt.Sprint(30 + samples[i].Value.Value%10), "entries_used": "1000", "backup_size": "10",
 			}})
 		}
-		record := ledger.Record{Schema: ledger.Schema, DryRun: true, Run: ledger.Run{ID: at, Mode: "plan", Started: at}}
-		must(l.Begin(tb.Context(), record))
-		record.Run.Finished, record.Run.Outcome, record.Targets = at, "planned", []ledger.Target{target}
-		must(l.Finish(tb.Context(), record))
+		rec := record.Record{Schema: record.Schema, DryRun: true, Run: record.Run{ID: at, Mode: "plan", Started: at}}
+		must(l.Begin(tb.Context(), rec))
+		rec.Run.Finished, rec.Run.Outcome, rec.Targets = at, "planned", []record.Target{target}
+		must(l.Finish(tb.Context(), rec))
 	}
 	for _, n := range g.Notes {
 		_, err := l.AddNote(tb.Context(), ledger.Note{Target: n.On, At: n.At, Kind: ledger.NoteKind(n.Kind), Position: n.Position, Text: n.Text})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -76,7 +77,7 @@ func (a *app) historyRun(ctx context.Context, l *ledger.Ledger, id string, verbo
 }
 
 // writeReport renders the record of a run.
-func (a *app) writeReport(record ledger.Record, format report.Format, verbose bool) error {
+func (a *app) writeReport(record record.Record, format report.Format, verbose bool) error {
 	unboundGarbage()
 	options := report.Options{Format: format, Verbose: verbose, Colour: a.colour(a.stdout), Width: a.width()}
 	if err := report.Write(a.stdout, record, options); err != nil {
@@ -103,7 +104,7 @@ type historyRow struct {
 	Host     string        `json:"host"`
 	Policies []string      `json:"policies"`
 	Targets  []string      `json:"targets"`
-	Totals   ledger.Totals `json:"totals"`
+	Totals   record.Totals `json:"totals"`
 	// Done is what an apply did, Restored what a restore brought back. Both are
 	// left out of a plan, and of a run that did not see its end.
 	Done     *agent.Deeds     `json:"done,omitempty"`

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -33,22 +34,22 @@ func (r *historyRow) did(ctx context.Context, l *ledger.Ledger) error {
 	if r.Finished.IsZero() || r.DryRun && r.Mode != restoreMode {
 		return nil
 	}
-	record, err := l.Run(ctx, r.ID)
+	rec, err := l.Run(ctx, r.ID)
 	switch {
 	case err != nil:
 		return err
 	case r.Mode == restoreMode:
-		r.Restored = restoredIn(record)
+		r.Restored = restoredIn(rec)
 	default:
-		did := agent.DeedsOf(record)
+		did := agent.DeedsOf(rec)
 		r.Done = &did
 	}
 	return nil
 }
 
-func restoredIn(record ledger.Record) *historyRestored {
+func restoredIn(rec record.Record) *historyRestored {
 	sum := &historyRestored{noun: report.Noun("")}
-	for i, t := range record.Targets {
+	for i, t := range rec.Targets {
 		if noun := report.Noun(t.Platform); i == 0 || noun == sum.noun {
 			sum.noun = noun
 		} else {
@@ -116,7 +117,7 @@ func (r *historyRestored) text() string {
 }
 
 // deedsText says what an apply did of what it planned.
-func deedsText(d agent.Deeds, t ledger.Totals) string {
+func deedsText(d agent.Deeds, t record.Totals) string {
 	text := fmt.Sprintf("%d deleted of %d", d.Deleted, d.Deletes)
 	if d.Saved > 0 || t.Archive > 0 {
 		text += fmt.Sprintf(", %d saved", d.Saved)
@@ -134,7 +135,7 @@ func deedsText(d agent.Deeds, t ledger.Totals) string {
 }
 
 // historyCounts says in short what a plan decided.
-func historyCounts(t ledger.Totals) string {
+func historyCounts(t record.Totals) string {
 	text := fmt.Sprintf("%d of %d may go, %d held", t.Delete, t.Segments, t.Hold)
 	if t.Waiting > 0 {
 		text += fmt.Sprintf(", %d WAIT FOR A STORE", t.Waiting)
@@ -150,10 +151,10 @@ func historyCounts(t ledger.Totals) string {
 
 // restoredReport shows the record of a restore. It decided nothing about what
 // is kept, so a report of a plan would be a page of what is not known.
-func restoredReport(record ledger.Record) string {
+func restoredReport(rec record.Record) string {
 	var b strings.Builder
-	for _, t := range record.Targets {
-		fmt.Fprintf(&b, "RESTORE on %s: %s\n", report.Printable(t.Name), restoredIn(ledger.Record{Targets: []ledger.Target{t}}).text())
+	for _, t := range rec.Targets {
+		fmt.Fprintf(&b, "RESTORE on %s: %s\n", report.Printable(t.Name), restoredIn(record.Record{Targets: []record.Target{t}}).text())
 		for _, a := range t.Actions {
 			fmt.Fprintf(&b, "  %-8s %s", report.Printable(a.Outcome), report.Printable(a.Object))
 			if a.Evidence != "" {
@@ -166,10 +167,10 @@ func restoredReport(record ledger.Record) string {
 		}
 	}
 	reason := ""
-	if len(record.Targets) > 0 && len(record.Targets[0].Actions) > 0 {
-		reason = ", " + report.Printable(record.Targets[0].Actions[0].Reason)
+	if len(rec.Targets) > 0 && len(rec.Targets[0].Actions) > 0 {
+		reason = ", " + report.Printable(rec.Targets[0].Actions[0].Reason)
 	}
-	fmt.Fprintf(&b, "run %s%s, %s\n  begun %s, ended %s on %s\n", report.Printable(record.Run.ID), reason, report.Printable(record.Run.Outcome),
-		report.Printable(record.Run.Started), report.Printable(cmp.Or(record.Run.Finished, "-")), report.Printable(record.Run.Host))
+	fmt.Fprintf(&b, "run %s%s, %s\n  begun %s, ended %s on %s\n", report.Printable(rec.Run.ID), reason, report.Printable(rec.Run.Outcome),
+		report.Printable(rec.Run.Started), report.Printable(cmp.Or(rec.Run.Finished, "-")), report.Printable(rec.Run.Host))
 	return b.String()
 }

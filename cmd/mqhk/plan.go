@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
@@ -110,15 +110,15 @@ func (a *app) plan(ctx context.Context, p planned) error {
 // planRecord plans what was selected, and puts the plan away where it is to be
 // kept. What earlier runs left is read; nothing else is written, not even where
 // there is none yet.
-func (a *app) planRecord(ctx context.Context, p planned, need int64) (ledger.Record, error) {
+func (a *app) planRecord(ctx context.Context, p planned, need int64) (record.Record, error) {
 	w, err := a.workOn(ctx, p.selection)
 	if err != nil {
-		return ledger.Record{}, err
+		return record.Record{}, err
 	}
 	defer w.close()
 	w.need = need
 	if err := w.look(ctx); err != nil {
-		return ledger.Record{}, err
+		return record.Record{}, err
 	}
 	if p.output == "" {
 		return w.makePlan(ctx)
@@ -148,7 +148,7 @@ const oldAnswers = 24 * time.Hour
 
 // warnOfAge warns of statements that were planned on old answers. It is no
 // part of the record: the same observation gives the same record at any time.
-func (a *app) warnOfAge(record ledger.Record) {
+func (a *app) warnOfAge(record record.Record) {
 	warned := make(map[string]bool)
 	for _, t := range record.Targets {
 		if slices.Contains(record.Run.Simulated, t.Name) {
@@ -227,7 +227,7 @@ func failing(word string) (func(finding.Severity) bool, error) {
 }
 
 // status gives the exit status of a plan.
-func status(record ledger.Record, p planned) error {
+func status(record record.Record, p planned) error {
 	fails, err := failing(p.failOn)
 	if err != nil {
 		return err

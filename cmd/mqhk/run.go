@@ -12,7 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
@@ -79,8 +79,8 @@ func (a *app) run(ctx context.Context, r running) error {
 }
 
 // runRecord runs what was selected.
-func (a *app) runRecord(ctx context.Context, r running) (ledger.Record, error) {
-	none := ledger.Record{}
+func (a *app) runRecord(ctx context.Context, r running) (record.Record, error) {
+	none := record.Record{}
 	kept, err := r.prepare()
 	if err != nil {
 		return none, err
@@ -190,7 +190,7 @@ func (w *work) timeout() time.Duration {
 // applied gives the exit status of a run: 5 where a plugin failed, 1 where
 // what was tried failed and nothing was done, 3 where it was done in part or
 // a finding is critical.
-func applied(record ledger.Record, failOn string) error {
+func applied(record record.Record, failOn string) error {
 	fails, err := failing(failOn)
 	if err != nil {
 		return err

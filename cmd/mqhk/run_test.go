@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -18,32 +19,32 @@ import (
 
 // The exit status of a run: the first that holds of 5, 1, 3, 0.
 func TestApplied(t *testing.T) {
-	actions := func(outcomes ...string) ledger.Target {
-		var target ledger.Target
+	actions := func(outcomes ...string) record.Target {
+		var target record.Target
 		for _, o := range outcomes {
-			target.Actions = append(target.Actions, ledger.Action{Outcome: o})
+			target.Actions = append(target.Actions, record.Action{Outcome: o})
 		}
 		return target
 	}
-	critical := ledger.Target{Findings: []finding.Finding{{Severity: finding.Critical}}}
+	critical := record.Target{Findings: []finding.Finding{{Severity: finding.Critical}}}
 	tests := map[string]struct {
-		record ledger.Record
+		record record.Record
 		want   int
 	}{
-		"nothing to do":          {ledger.Record{Targets: []ledger.Target{{}}}, 0},
-		"all done":               {ledger.Record{Targets: []ledger.Target{actions("done", "done")}}, 0},
-		"in part":                {ledger.Record{Targets: []ledger.Target{actions("done", "failed", "skipped")}}, exitCritical},
-		"unknown in part":        {ledger.Record{Targets: []ledger.Target{actions("done", "unknown")}}, exitCritical},
-		"failed":                 {ledger.Record{Targets: []ledger.Target{actions("failed", "skipped")}}, exitFailed},
-		"held back by the guard": {ledger.Record{Targets: []ledger.Target{actions("skipped")}}, exitCritical},
-		"critical":               {ledger.Record{Targets: []ledger.Target{actions("done"), critical}}, exitCritical},
-		"a plan":                 {ledger.Record{DryRun: true, Targets: []ledger.Target{actions("planned")}}, 0},
-		"a critical plan":        {ledger.Record{DryRun: true, Targets: []ledger.Target{critical}}, exitCritical},
-		"plugin failed":          {ledger.Record{Targets: []ledger.Target{critical, {Error: "it died", Failure: run.FailedPlugin}}}, exitPlugin},
-		"no connection":          {ledger.Record{Targets: []ledger.Target{{Error: "refused", Failure: "connection"}}}, exitFailed},
-		"others had it":          {ledger.Record{Run: ledger.Run{Skipped: []ledger.Skipped{{Why: "held"}}}}, exitFailed},
-		"others had some of it":  {ledger.Record{Run: ledger.Run{Skipped: []ledger.Skipped{{}}}, Targets: []ledger.Target{actions("done")}}, exitCritical},
-		"run by another agent":   {ledger.Record{Run: ledger.Run{Skipped: []ledger.Skipped{{Fired: true}}}}, 0},
+		"nothing to do":          {record.Record{Targets: []record.Target{{}}}, 0},
+		"all done":               {record.Record{Targets: []record.Target{actions("done", "done")}}, 0},
+		"in part":                {record.Record{Targets: []record.Target{actions("done", "failed", "skipped")}}, exitCritical},
+		"unknown in part":        {record.Record{Targets: []record.Target{actions("done", "unknown")}}, exitCritical},
+		"failed":                 {record.Record{Targets: []record.Target{actions("failed", "skipped")}}, exitFailed},
+		"held back by the guard": {record.Record{Targets: []record.Target{actions("skipped")}}, exitCritical},
+		"critical":               {record.Record{Targets: []record.Target{actions("done"), critical}}, exitCritical},
+		"a plan":                 {record.Record{DryRun: true, Targets: []record.Target{actions("planned")}}, 0},
+		"a critical plan":        {record.Record{DryRun: true, Targets: []record.Target{critical}}, exitCritical},
+		"plugin failed":          {record.Record{Targets: []record.Target{critical, {Error: "it died", Failure: run.FailedPlugin}}}, exitPlugin},
+		"no connection":          {record.Record{Targets: []record.Target{{Error: "refused", Failure: "connection"}}}, exitFailed},
+		"others had it":          {record.Record{Run: record.Run{Skipped: []record.Skipped{{Why: "held"}}}}, exitFailed},
+		"others had some of it":  {record.Record{Run: record.Run{Skipped: []record.Skipped{{}}}, Targets: []record.Target{actions("done")}}, exitCritical},
+		"run by another agent":   {record.Record{Run: record.Run{Skipped: []record.Skipped{{Fired: true}}}}, 0},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -52,7 +53,7 @@ func TestApplied(t *testing.T) {
 			}
 		})
 	}
-	if got := exitOf(applied(ledger.Record{Targets: []ledger.Target{critical}}, "never")); got != 0 {
+	if got := exitOf(applied(record.Record{Targets: []record.Target{critical}}, "never")); got != 0 {
 		t.Errorf("--fail-on never: exit %d", got)
 	}
 }

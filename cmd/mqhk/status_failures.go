@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
@@ -109,8 +110,8 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target statusTarget, m
 }
 
 // applyFailure describes why an apply failed, or returns "" if it did not.
-func applyFailure(t ledger.Target) string {
-	failed := slices.DeleteFunc(slices.Clone(t.Actions), func(a ledger.Action) bool {
+func applyFailure(t record.Target) string {
+	failed := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
 		return a.Outcome != string(plugins.Failed) && a.Outcome != string(plugins.Unknown)
 	})
 	if t.Error != "" || len(failed) == 0 {

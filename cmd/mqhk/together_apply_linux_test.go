@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
@@ -91,7 +92,7 @@ func (k *killing) ended(p *process) (outcome, said string) {
 	if from < 0 {
 		k.t.Fatalf("exit %d without a report: %s", status, text)
 	}
-	var record ledger.Record
+	var record record.Record
 	if err := json.NewDecoder(strings.NewReader(text[from:])).Decode(&record); err != nil {
 		k.t.Fatalf("exit %d: %v in %s", status, err, text)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -120,13 +121,13 @@ func (w *work) order(mode connect.Mode) (run.Order, error) {
 
 // makePlan plans the policies on the targets, within the time that a run may
 // take.
-func (w *work) makePlan(ctx context.Context) (ledger.Record, error) {
+func (w *work) makePlan(ctx context.Context) (record.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
 	defer cancel()
 	w.warnUnmatched()
 	order, err := w.order(connect.Plan)
 	if err != nil {
-		return ledger.Record{}, err
+		return record.Record{}, err
 	}
 	record, err := run.Plan(ctx, order)
 	return record, classify(err)
@@ -134,13 +135,13 @@ func (w *work) makePlan(ctx context.Context) (ledger.Record, error) {
 
 // keepPlan likewise, and puts the plan away in a new file. One that would do
 // nothing is not put away.
-func (w *work) keepPlan(ctx context.Context, file string) (ledger.Record, error) {
+func (w *work) keepPlan(ctx context.Context, file string) (record.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
 	defer cancel()
 	w.warnUnmatched()
 	order, err := w.order(connect.Plan)
 	if err != nil {
-		return ledger.Record{}, err
+		return record.Record{}, err
 	}
 	record, kept, err := run.PlanToKeep(ctx, order)
 	switch {

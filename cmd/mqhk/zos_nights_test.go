@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent"
-	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -173,7 +173,7 @@ func (n *groupNights) backUpPageSets() {
 }
 
 // record collects the commands of a run and fails on a run that did not succeed.
-func (n *groupNights) record(f agent.Firing, record ledger.Record) error {
+func (n *groupNights) record(f agent.Firing, record record.Record) error {
 	if err := checkRun(record); err != nil {
 		return err
 	}

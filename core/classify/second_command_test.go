@@ -23,31 +23,31 @@ var ends = []string{"\n", "\r\n", "\r", "\n\n", "\v", "\f", "\x00", "\x1a", "\x1
 
 func glues() map[mq.Language]glue {
 	return map[mq.Language]glue{
-		MQSC: {
+		mq.MQSC: {
 			first:  []string{"DISPLAY QMSTATUS ALL", "dis q(*) where(curdepth gt 0)", "BACKUP CFSTRUCT(A)", "alt ql(A) descr('x')", "DISPLAY QUEUE('; a''b')", "* note\nDIS QMGR"},
 			second: []string{"SET LOG ARCHIVED(S0000001.LOG)", "RECOVER CFSTRUCT(A)", "ALTER QMGR", "dis qmgr", "END"},
 			breaks: append([]string{";", " ; ", ";;", "\n* note\n", "+\n\n", "-\n\n", "+\n* note\n"}, ends...),
 			noise:  []string{"", " ", "\t", " +\n", " + \n  ", " -\n ", "+\r\n "},
 		},
-		CL: {
+		mq.CL: {
 			first:  []string{"DSPLIB LIB(A)", "wrkjrna jrn(a/b) output(*print)", "CHGJRN JRN(A/B) JRNRCV(*GEN)", "/* note */ QSYS/DSPOBJD OBJ(A/*ALL) OBJTYPE(*LIB)", "DSPLIB LIB('; a')"},
 			second: []string{"DLTJRNRCV JRNRCV(A/B)", "CALL PGM(X)", "ENDMQM MQMNAME(A)", "DSPLIB LIB(B)", "L: CHGJRN JRN(A/B)"},
 			breaks: append([]string{";", " ; ", "\n/* note */\n", " /* note */\n", "+\n\n", "-\n\n", " && ", " | "}, ends...),
 			noise:  []string{"", " ", "\t", " /* note */ ", " +\n", " -\n ", " + /* note */\n", "+\r\n "},
 		},
-		CTL: {
+		mq.CTL: {
 			first:  []string{"dspmq -m QM1", "rcdmqimg -m QM1 -t all '*'", `id "mqm"`},
 			second: []string{"rm -f x", "rcrmqobj -m QM1", "dspmq", "sh"},
 			breaks: append([]string{";", "&", "&&", "|", "||", "`", "$(", "\\\n", ">", ">>", "<", "<<", "(", "{", "!", "#", "^&", "%0A;"}, ends...),
 			noise:  []string{"", " ", "\t", "''", `""`},
 		},
-		IDCAMS: {
+		mq.IDCAMS: {
 			first:  []string{"LISTCAT ALL", "listc ent('A.B') all", " LISTCAT LVL(A) -\n NAME"},
 			second: []string{"DELETE (A)", "DEL(A) PURGE", "REPRO INFILE(A) OUTFILE(B)", "LISTCAT ALL"},
 			breaks: append([]string{";", " ; ", "\n /* note */\n"}, ends...),
 			noise:  []string{"", " ", " /* note */ ", " -\n ", " +\n "},
 		},
-		MVS: {
+		mq.MVS: {
 			first:  []string{"D T", "DISPLAY XCF,STRUCTURE", "D GRS,RES=(A,*)"},
 			second: []string{"R 12,Y", "SETXCF FORCE,STRUCTURE,STRNAME=A", "D T"},
 			breaks: append([]string{";", " ; "}, ends...),

@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // Platform is one of the three families that log in their own way.
@@ -64,7 +65,7 @@ func (p Platform) Piece() string {
 }
 
 // Pieces counts log pieces for people: "1 extent", "3 receivers".
-func (p Platform) Pieces(n int) string { return Count(n, p.Piece()) }
+func (p Platform) Pieces(n int) string { return humanize.Count(n, p.Piece()) }
 
 // Matches tells whether the target fits one of the patterns platform/name,
 // in which * stands for any run of characters. Only the first slash is a
@@ -82,15 +83,4 @@ func (t Target) Matches(patterns []string) bool {
 func maskName(text string) string {
 	at := strings.IndexByte(text, '/') + 1
 	return text[:at] + strings.ReplaceAll(text[at:], "/", "\x00")
-}
-
-// Count writes a number with its noun: 1 extent, 2 extents, 2 copies.
-func Count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	if stem, y := strings.CutSuffix(noun, "y"); y {
-		return strconv.Itoa(n) + " " + stem + "ies"
-	}
-	return strconv.Itoa(n) + " " + noun + "s"
 }

@@ -47,11 +47,11 @@ func (g *Gathering) HostTable(language mq.Language, text string, columns ...stri
 	t, err := mq.ReadTable(body)
 	if err == nil {
 		if missing := t.Missing(columns...); len(missing) > 0 {
-			err = &mq.MissingColumnsError{missing}
+			err = &mq.MissingColumnsError{Columns: missing}
 		}
 	}
 	if err != nil {
-		g.AddFinding(finding.FactsUnreadable, "%s: %v", mq.Question{language, g.Target.Name, "", text}, err)
+		g.AddFinding(finding.FactsUnreadable, "%s: %v", mq.Question{Language: language, QueueManager: g.Target.Name, Text: text}, err)
 		return &mq.Table{}
 	}
 	return t

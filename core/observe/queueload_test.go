@@ -20,7 +20,7 @@ type responses map[string]string
 func (r responses) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	body, ok := r[q.String()]
 	if !ok {
-		return mq.Answer{}, &mq.NotAnswered{q}
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
 	return mq.Answer{Body: []byte(body)}, nil
 }

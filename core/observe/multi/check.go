@@ -5,6 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -168,7 +170,7 @@ func (g *extentGatherer) noteGaps() {
 	if last > first {
 		where = fmt.Sprintf("from %s to %s", where, mq.ExtentName(g.zero+last))
 	}
-	g.AddFinding(finding.ExtentGap, "missing, and no recovery needs them: %s in %s, %s", mq.Count(count, "extent"), mq.Count(len(g.gaps), "place"), where)
+	g.AddFinding(finding.ExtentGap, "missing, and no recovery needs them: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(g.gaps), "place"), where)
 }
 
 // addUnneeded notes since when each extent has been known to be unneeded. What

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -67,7 +69,7 @@ func (g *extentGatherer) keepCopies() {
 	}
 	slices.SortStableFunc(g.kept, func(a, b keptExtent) int { return cmp.Compare(a.at, b.at) })
 	if doubtful > 0 {
-		g.doubt("whether %s in the stores %s of this log (INCARNATION)", mq.Count(doubtful, "copy"), map[bool]string{true: "is", false: "are"}[doubtful == 1])
+		g.doubt("whether %s in the stores %s of this log (INCARNATION)", humanize.Count(doubtful, "copy"), map[bool]string{true: "is", false: "are"}[doubtful == 1])
 	}
 }
 
@@ -86,11 +88,11 @@ func (g *extentGatherer) noteOthers(low, top int) {
 	}
 	if count := useful(g.former); count > 0 {
 		g.AddFinding(finding.CopiesOfAnother, "of extents that a recovery reads and that are not on the system the stores have %s from before the log was put back to an older state, which are of no use here (this one: %s)",
-			mq.Count(count, "copy"), g.identity)
+			humanize.Count(count, "copy"), g.identity)
 	}
 	if count := useful(g.others); count > 0 {
 		g.AddFinding(finding.CopiesOfAnother, "of extents that a recovery reads and that are not on the system the stores have %s of another log of this name, which are of no use here: the queue manager was made anew, or begins another log (this one: %s)",
-			mq.Count(count, "copy"), g.identity)
+			humanize.Count(count, "copy"), g.identity)
 	}
 }
 

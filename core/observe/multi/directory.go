@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
@@ -208,7 +210,7 @@ func namesOf(files []Extent) string {
 		names = append(names, f.Name)
 	}
 	if more := len(files) - len(names); more > 0 {
-		return strings.Join(names, ", ") + " and " + mq.Count(more, "other")
+		return strings.Join(names, ", ") + " and " + humanize.Count(more, "other")
 	}
 	return strings.Join(names, ", ")
 }

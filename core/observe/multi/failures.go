@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/errlog"
 	"github.com/mqhk/mqhk/core/mq"
@@ -45,7 +47,7 @@ func (g *extentGatherer) reportLogFailures() {
 		if seen.Clock == errlog.UTC {
 			when = seen.Time.Format(rfc3339)
 		}
-		g.AddFinding(code, "%s (%s; latest %s in %s, line %d)", seen.Text, mq.Count(notice.Count, "occurrence"), when, seen.File, seen.Line)
+		g.AddFinding(code, "%s (%s; latest %s in %s, line %d)", seen.Text, humanize.Count(notice.Count, "occurrence"), when, seen.File, seen.Line)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
@@ -106,7 +108,7 @@ func (g *extentGatherer) checkManual() {
 	size, err := strconv.Atoi(held)
 	files := ""
 	if len(g.facts.Reuse) > 0 {
-		files = fmt.Sprintf(", %s in %s (%s)", mq.Count(len(g.facts.Reuse), "R file"), log.Directory, namesOf(g.facts.Reuse))
+		files = fmt.Sprintf(", %s in %s (%s)", humanize.Count(len(g.facts.Reuse), "R file"), log.Directory, namesOf(g.facts.Reuse))
 	}
 	if held == "" || err == nil && size == 0 {
 		if files != "" {

@@ -1,12 +1,17 @@
-// Package ledger holds the records of runs: what was seen, what was intended
+// Package record holds the records of runs: what was seen, what was intended
 // and what was done. A report renders the very record.
 //
 // The field names of these types are those of the JSON report, schema
 // mqhk.report/v1, documented in docs/report.md. Fields may be added to v1;
 // none is renamed or removed.
-package ledger
+package record
 
-import "github.com/mqhk/mqhk/core/finding"
+import (
+	"slices"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins"
+)
 
 // Schema is the version of the record as it is written.
 const Schema = "mqhk.report/v1"
@@ -265,4 +270,11 @@ type Totals struct {
 	// to be saved first, or it stands behind such a segment.
 	Waiting      int   `json:"waiting,omitempty"`
 	BytesWaiting int64 `json:"bytes_waiting,omitempty"`
+}
+
+// Withheld reports whether a was not performed because the task's allow list does
+// not include it. A withheld action does not fail the run.
+func (t Target) Withheld(a Action) bool {
+	return a.Outcome == string(plugins.Planned) &&
+		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.OptInRequired })
 }

@@ -1,4 +1,4 @@
-package ledger
+package record
 
 // Need is what can go of a target when a disk is filling, at the least loss of
 // promise first. Nothing of it is planned: actions are those of the policy.

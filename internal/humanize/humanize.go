@@ -1,0 +1,40 @@
+// Package humanize formats sizes and counts for messages and reports.
+package humanize
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
+)
+
+// Bytes formats a size in binary units with one decimal: "512 B", "1.5 GiB". It rounds
+// toward zero, so that free or freed space is never overstated.
+func Bytes(n int64) string {
+	if n < 0 {
+		return "-" + Bytes(-max(n, -1<<62))
+	}
+	if n < 1<<10 {
+		return strconv.FormatInt(n, 10) + " B"
+	}
+	units, base := []string{"KiB", "MiB", "GiB", "TiB"}, int64(1<<10)
+	for len(units) > 1 && n/base >= 1<<10 {
+		units, base = units[1:], base<<10
+	}
+	return fmt.Sprintf("%d.%d %s", n/base, n%base*10/base, units[0])
+}
+
+// Comma formats n with thousands separators: "12,345".
+func Comma[N ~int | ~int64](n N) string { return humanize.Comma(int64(n)) }
+
+// Count formats n followed by a noun in the matching number: "1 extent", "3 copies".
+func Count[N ~int | ~int64](n N, noun string) string {
+	if n != 1 {
+		noun = Plural(noun)
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+// Plural returns the regular English plural of a noun or noun phrase.
+func Plural(noun string) string { return english.PluralWord(2, noun, "") }

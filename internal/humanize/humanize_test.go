@@ -1,0 +1,26 @@
+package humanize
+
+import (
+	"math"
+	"testing"
+)
+
+func TestFormatting(t *testing.T) {
+	for _, test := range []struct{ got, want string }{
+		{Bytes(0), "0 B"},
+		{Bytes(1023), "1023 B"},
+		{Bytes(1536), "1.5 KiB"},
+		{Bytes(1<<30 - 1), "1023.9 MiB"},
+		{Bytes(-3 << 30), "-3.0 GiB"},
+		{Bytes(math.MaxInt64), "8388607.9 TiB"},
+		{Comma(1234567), "1,234,567"},
+		{Count(1, "extent"), "1 extent"},
+		{Count(0, "archive log"), "0 archive logs"},
+		{Count(2, "copy"), "2 copies"},
+		{Count(2, "day"), "2 days"},
+	} {
+		if test.got != test.want {
+			t.Errorf("got %q, want %q", test.got, test.want)
+		}
+	}
+}
