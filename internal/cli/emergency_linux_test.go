@@ -1,0 +1,205 @@
+package cli
+
+import (
+	"database/sql"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// expect runs mqhk and checks its exit status and that its output contains text.
+func (s *site) expect(status int, text string, args ...string) string {
+	s.t.Helper()
+	got, out := s.try(args...)
+	out = strings.Join(strings.Fields(out), " ") // reports wrap lines
+	if got != status || !strings.Contains(out, text) {
+		s.t.Fatalf("mqhk %v: exit status %d, want %d and %q in:\n%s", args, got, status, text, out)
+	}
+	return out
+}
+
+// siteWithMount returns a site that has dir on a small file system of its own.
+func siteWithMount(t *testing.T, dir string) *killing {
+	t.Helper()
+	k := &killing{site: &site{t: t, home: t.TempDir(), policy: "least"}}
+	k.mount(dir)
+	k.furnish(1)
+	return k
+}
+
+func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
+	endToEnd(t)
+	for _, afterCrash := range []bool{false, true} {
+		t.Run(fmt.Sprint("afterCrash=", afterCrash), func(t *testing.T) {
+			t.Parallel()
+			k := siteWithMount(t, "state")
+			k.mqhk(k.apply()...)
+			dir := k.path("state", ledgerName)
+			l, err := ledger.Open(t.Context(), dir, ledger.Options{})
+			k.must(err)
+			_, err = l.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "case 4711"})
+			k.must(err)
+			files := map[string][]byte{}
+			if afterCrash { // the hold is only in the WAL
+				for _, name := range []string{ledger.FileName, ledger.FileName + "-wal"} {
+					files[name], err = os.ReadFile(filepath.Join(dir, name))
+					k.must(err)
+				}
+			}
+			k.must(l.Close())
+			for name, content := range files {
+				k.must(os.WriteFile(filepath.Join(dir, name), content, 0o600))
+			}
+			k.fill("state", 0)
+
+			k.expect(0, "case 4711", "plan", "--policy", k.policy, "--need", "1MiB")
+			k.expect(exitFailed, "file system is full", k.apply()...)
+			k.expect(exitCritical, "file system is full", "status", "--fail-on", "critical")
+			// A command that checkpoints the WAL frees the space of that file.
+			k.must(os.Remove(k.path("state", "filler")))
+			k.fill("state", 0)
+			k.expect(0, "not recorded", "archive", "restore", "ORDERS", "AMQA000000")
+			if !slices.Contains(k.receivers(), "AMQA000000") {
+				t.Errorf("AMQA000000 was not restored: %v", k.receivers())
+			}
+		})
+	}
+}
+
+// With 36 KiB free, the ledger can be opened but not written.
+func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
+	endToEnd(t)
+	t.Parallel()
+	k := siteWithMount(t, "state")
+	status := []string{"status", "--fail-on", "critical"}
+	k.mqhk(k.apply()...)
+	k.fill("state", 36<<10)
+	k.expect(exitFailed, "file system is full", k.apply()...)
+	k.expect(exitCritical, "free at least 8 MiB", status...)
+	k.must(os.Remove(k.path("state", "filler")))
+	k.expect(0, "", status...)
+}
+
+func TestStatusReportsFullStore(t *testing.T) {
+	endToEnd(t)
+	t.Parallel()
+	k := siteWithMount(t, "vault")
+	status := []string{"status", "--max-age", "26h", "--fail-on", "critical"}
+	k.fill("vault", 0)
+	k.try(k.apply()...)
+	k.mqhk("run", "--policy", k.policy) // a dry run does not clear the failure
+	k.expect(exitCritical, "no space left on device", status...)
+	k.must(os.Remove(k.path("vault", "filler")))
+	k.mqhk(k.apply()...)
+	k.expect(0, "", status...)
+}
+
+func TestMissingStoreIsNotLostReceivers(t *testing.T) {
+	endToEnd(t)
+	t.Parallel()
+	s := newSite(t, "least", 1)
+	s.mqhk(s.apply()...)
+	s.must(os.Rename(s.path("vault"), s.path("vault.x")))
+	out := s.expect(exitCritical, `store "vault" is missing`, "plan", "--policy", s.policy)
+	if strings.Contains(out, "receiver-lost") {
+		t.Errorf("receivers are reported lost:\n%s", out)
+	}
+}
+
+func TestTamperedLedgerBlocksDeletion(t *testing.T) {
+	endToEnd(t)
+	for name, statement := range map[string]string{
+		"hold deleted":  "DELETE FROM trail WHERE kind = 'hold'",
+		"index changed": "UPDATE run SET host = 'other'",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, "least", 1)
+			s.mqhk("hold", "ORDERS", "--reason", "case 4711")
+			s.mqhk("run", "--policy", s.policy)
+			db, err := sql.Open("sqlite", s.path("state", ledgerName, ledger.FileName))
+			s.must(err)
+			_, err = db.Exec(statement)
+			s.must(errors.Join(err, db.Close()))
+			before := len(s.receivers())
+
+			const advice = "move it aside"
+			if name == "hold deleted" {
+				s.expect(exitCritical, advice, "plan", "--policy", s.policy)
+				s.expect(exitCritical, advice, "status", "--fail-on", "critical")
+			}
+			s.expect(exitCritical, advice, "history", "accept", "--reason", "try")
+			s.expect(exitCritical, advice, s.apply()...)
+			s.expect(exitCritical, advice, "archive", "prune", "ORDERS", "--apply")
+			s.expect(exitCritical, "ledger-broken", "status", "--fail-on", "critical")
+			if after := len(s.receivers()); after != before {
+				t.Fatalf("%d of %d receivers left", after, before)
+			}
+
+			s.must(os.Rename(s.path("state", ledgerName), s.path("state", "damaged")))
+			s.expect(exitCritical, "first-run", s.apply()...)
+			s.mqhk(s.apply()...)
+			if len(s.receivers()) >= before {
+				t.Error("nothing was deleted with the new ledger")
+			}
+		})
+	}
+}
+
+func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
+	endToEnd(t)
+	t.Parallel()
+	const policy = `policy "scheduled" {
+  schedule {
+    cron     = "0 2 * * *"
+    timezone = "UTC"
+    mode     = "apply"
+  }
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "aggressive"
+    store    = "vault"
+  }
+}
+`
+	s := newSite(t, "least", 1)
+	file, added := s.path("policy.hcl"), s.path("mqhk.d", "added.hcl")
+	s.must(os.WriteFile(file, []byte(policy), 0o600))
+	a := newApp(io.Discard, io.Discard)
+	a.config, a.state = s.path("mqhk.d"), s.path("state")
+	selected := selection{policies: []string{file}}
+	w, err := a.workOn(t.Context(), selected)
+	s.must(err)
+	s.must(w.write(t.Context()))
+	defer w.close()
+	tasks, err := agent.Tasks(w.chosen, w.found.targets)
+	s.must(err)
+	before := len(s.receivers())
+	fire := func(key string, wantBlocked bool) {
+		t.Helper()
+		record, err := w.fire(selected)(t.Context(), agent.Firing{Task: tasks[0], Key: key})
+		s.must(err)
+		findings := record.Targets[0].Findings
+		blocked := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
+		if after := len(s.receivers()); blocked != wantBlocked || (after == before) != wantBlocked {
+			t.Fatalf("%s: %d of %d receivers left; findings: %v", key, after, before, findings)
+		}
+	}
+
+	s.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
+	fire("mode changed", true)
+	s.must(os.WriteFile(file, []byte(policy), 0o600))
+	s.must(os.WriteFile(added, []byte("typo {"), 0o600))
+	fire("invalid file added", true)
+	s.must(os.Remove(added))
+	fire("changes reverted", false)
+}

@@ -1,0 +1,235 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/plugintest"
+)
+
+// siteOfGroup writes the transcript of a group and a configuration for it. It gives
+// their folder and the bytes of the transcript.
+func siteOfGroup(tb testing.TB, g zos.Group) (dir string, size int) {
+	tb.Helper()
+	var members []string
+	for _, m := range g.Members {
+		members = append(members, strconv.Quote(m.Name))
+	}
+	text := zostest.Transcript(g, zostest.CommandServer)
+	site := fmt.Appendf(nil, `sharing_group %q {
+  members              = [%s]
+  backup_queue_manager = "QMBK"
+  zone                 = "Europe/Berlin"
+  connection "transcript" { path = "group.mqt" }
+}`, g.Name, strings.Join(members, ", "))
+	dir = tb.TempDir()
+	for name, content := range map[string][]byte{"group.mqt": text, "site.hcl": site} {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	return dir, len(text)
+}
+
+// moveToLedger takes history and notes out of a group and into the ledger of a state
+// folder, as runs and jobs would have left them there. The last data set has expanded since.
+func moveToLedger(tb testing.TB, g *zos.Group, state string) {
+	tb.Helper()
+	must := func(err error) {
+		if err != nil {
+			tb.Fatal(err)
+		}
+	}
+	l, err := ledger.Open(tb.Context(), filepath.Join(state, "ledger"), ledger.Options{})
+	must(err)
+	for samples := range slices.Chunk(g.History, len(g.DataSets)) {
+		at := samples[0].At.Format(time.RFC3339)
+		target := record.Target{Name: g.Name, Platform: "zos", Observed: at}
+		for i, s := range samples {
+			extents := g.DataSets[i].Catalog.Extents.Value
+			if i == len(samples)-1 {
+				extents--
+			}
+			target.Objects = append(target.Objects, record.Object{Kind: "data-set", Name: s.Structure, Owner: s.Owner, Facts: map[string]string{
+				"used_blocks": fmt.Sprint(s.Value.Value), "extents": fmt.Sprint(extents), "data_blocks": "9000", "hi_a_rba": "2359296000", "lowest_free": "40",
+			}})
+		}
+		for i, s := range g.Structures {
+			target.Objects = append(target.Objects, record.Object{Kind: "structure", Name: s.Name, Facts: map[string]string{
+				"size_used": fmt.Sprint(30 + samples[i].Value.Value%10), "entries_used": "1000", "backup_size": "10",
+			}})
+		}
+		rec := record.Record{Schema: record.Schema, DryRun: true, Run: record.Run{ID: at, Mode: "plan", Started: at}}
+		must(l.Begin(tb.Context(), rec))
+		rec.Run.Finished, rec.Run.Outcome, rec.Targets = at, "planned", []record.Target{target}
+		must(l.Finish(tb.Context(), rec))
+	}
+	for _, n := range g.Notes {
+		_, err := l.AddNote(tb.Context(), ledger.Note{Target: n.On, At: n.At, Kind: ledger.NoteKind(n.Kind), Position: n.Position, Text: n.Text})
+		must(err)
+	}
+	must(l.Close())
+	g.History, g.Notes, g.Holds = nil, nil, nil
+}
+
+// historyRows notes how many rows of HISTORY it hands on.
+type historyRows struct {
+	mq.Asker
+	history mq.Asker
+	whole   bool // it answers with all, as a transcript does
+	rows    int
+}
+
+func (h *historyRows) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language != mq.History {
+		return h.Asker.Ask(ctx, q)
+	}
+	if h.whole {
+		q.Text = observe.SegmentsQuestion
+	}
+	answer, err := h.history.Ask(ctx, q)
+	h.rows += bytes.Count(answer.Body, []byte("\n")) - 1
+	return answer, err
+}
+
+// clockless gives answers without their time.
+type clockless struct{ mq.Asker }
+
+func (c clockless) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	answer, err := c.Asker.Ask(ctx, q)
+	return mq.Answer{Body: answer.Body}, err
+}
+
+// The plan that asks the ledger for parts of the history is the one that all of it gives,
+// also of data sets that are drawn and not forecast; with or without a clock; and so is the
+// plan on the record of one that drew less.
+func TestPartsOfHistoryGiveTheSamePlan(t *testing.T) {
+	endToEnd(t)
+	g, state := zostest.Group(zostest.Size{Members: 8, Structures: 16, Days: 4, Archives: 5}), t.TempDir()
+	g.History = slices.DeleteFunc(g.History, func(s zos.Sample) bool { return g.Observed.Sub(s.At)%(6*time.Hour) != 0 })
+	runs := len(g.History) / len(g.DataSets)
+	moveToLedger(t, &g, state)
+	l, err := ledger.OpenReadOnly(t.Context(), filepath.Join(state, "ledger"), ledger.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	script, err := transcript.Parse("group.mqt", bytes.NewReader(zostest.Transcript(g, zostest.CommandServer)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plan := func(asker mq.Asker, pictures int64) plugins.Plan {
+		plugin := builtins()["smdsexpand"]
+		request := plugintest.Request(t, plugin, script, map[string]any{"pictures": pictures})
+		plan, err := plugin.Plan(t.Context(), request, &tallying{Asker: asker, times: map[mq.Question]int{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		plan.Decision = recovery.Decision{}
+		return plan
+	}
+	all, parts := &historyRows{Asker: script.Player(), history: l, whole: true}, &historyRows{Asker: script.Player(), history: l}
+	want := plan(all, 100)
+	unforecast := func(p plugins.Picture) bool {
+		return strings.HasSuffix(p.Title, "blocks in use") && len(p.Values) == runs+1
+	}
+	if said := fmt.Sprint(want); !strings.Contains(said, "no message tells") || !strings.Contains(said, "forecast by") || !slices.ContainsFunc(want.Pictures, unforecast) {
+		t.Fatal("the plan lacks an expansion that the history alone tells of, a forecast, or a picture without one")
+	}
+	if diff := cmp.Diff(want, plan(parts, 100)); diff != "" {
+		t.Errorf("from parts: %s", diff)
+	}
+	if held := runs * (5*len(g.DataSets) + 3*len(g.Structures)); all.rows != held || parts.rows > held/2 {
+		t.Errorf("of %d rows %d were read as a whole, %d in parts", held, all.rows, parts.rows)
+	}
+	if diff := cmp.Diff(plan(clockless{all}, 100), plan(clockless{parts}, 100)); diff != "" {
+		t.Errorf("without a clock: %s", diff)
+	}
+	recorder := transcript.NewRecorder(parts, script.Targets())
+	plan(recorder, 1)
+	var written bytes.Buffer
+	if _, err := recorder.Transcript().WriteTo(&written); err != nil {
+		t.Fatal(err)
+	}
+	recorded, err := transcript.Parse("record.mqt", &written, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(want, plan(recorded.Player(), 100)); diff != "" {
+		t.Errorf("from the record: %s", diff)
+	}
+}
+
+// TestGroupIsAskedOnce: a plan puts each question once, and none that its answers
+// have answered already, whatever the layout of the answers.
+func TestGroupIsAskedOnce(t *testing.T) {
+	endToEnd(t)
+	for _, layout := range zostest.Layouts() {
+		text := zostest.Transcript(zostest.Group(zostest.Size{Members: 4, Structures: 40, Days: 3}), layout)
+		script, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, plugin := range builtins() {
+			if name == "journal" {
+				continue
+			}
+			t.Run(string(layout)+" "+name, func(t *testing.T) {
+				asked := &tallying{Asker: script.Player(), times: map[mq.Question]int{}}
+				if _, err := plugin.Plan(t.Context(), plugintest.Request(t, plugin, script, nil), asked); err != nil {
+					t.Fatal(err)
+				}
+				listings := 0
+				for q, times := range asked.times {
+					if times > 1 {
+						t.Errorf("asked %d times: %s", times, q)
+					}
+					if q.Language == mq.IDCAMS && q.QueueManager == "QSG1" {
+						listings++
+					}
+				}
+				if listings > 1 {
+					t.Errorf("%d questions for the shared message data sets, which one listing has", listings)
+				}
+			})
+		}
+	}
+}
+
+// tallying is a host that counts the questions.
+type tallying struct {
+	mq.Asker
+	mu    sync.Mutex
+	times map[mq.Question]int
+}
+
+func (a *tallying) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	a.mu.Lock()
+	a.times[q]++
+	a.mu.Unlock()
+	return a.Asker.Ask(ctx, q)
+}
+
+func (*tallying) Progress(int64, int64, string) {}
+func (*tallying) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }

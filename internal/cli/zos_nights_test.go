@@ -1,0 +1,260 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// The agent applies each bundled policy to a queue-sharing group, for thirty
+// nights in the nightly run. Then the structure fails, and RECOVER must return
+// exactly the persistent messages.
+func TestZOSNights(t *testing.T) {
+	endToEnd(t)
+	t.Parallel()
+	for _, want := range []struct {
+		policy      string
+		nights      int           // in a normal test run; each backup costs about 0.3 CPU seconds
+		interval    time.Duration // between structure backups
+		altersSMDS  bool
+		removes     string // the command for unneeded archive logs
+		generations int    // page set backups whose log is kept
+	}{
+		{"conservative", 1, time.Hour, false, "DELETE", 2},
+		{"fast-startup", 1, 30 * time.Minute, true, "HMIGRATE", 2},
+		{"aggressive", 2, 12 * time.Hour, false, "DELETE", 1},
+	} {
+		t.Run(want.policy, func(t *testing.T) {
+			t.Parallel()
+			n := newGroupNights(t, want.policy)
+			n.serve(testrun.Pick(want.nights, 30))
+			n.checkBackups(want.interval)
+			if altered := len(n.commands("ALTER SMDS")) > 0; altered != want.altersSMDS {
+				t.Errorf("ALTER SMDS was run: %t, want %t", altered, want.altersSMDS)
+			}
+			n.checkArchiveLogs(want.removes, want.generations)
+			n.failAndRecover()
+		})
+	}
+}
+
+// groupNights is the history of one policy on one group.
+type groupNights struct {
+	*testing.T
+	dir     string
+	estate  *simulated
+	start   time.Time
+	end     time.Time
+	profile workload.Profile
+	done    []doneCommand
+	// archivesAtBackup is the number of archive logs of QM01 at each page set backup.
+	archivesAtBackup []int
+}
+
+type doneCommand struct {
+	at           time.Time
+	member, text string
+}
+
+const largeQueue = "LARGE"
+
+func newGroupNights(t *testing.T, policy string) *groupNights {
+	n := &groupNights{T: t, dir: t.TempDir(), start: time.Date(2026, 1, 5, 18, 40, 0, 0, time.UTC)}
+	n.estate = &simulated{app: newApp(io.Discard, io.Discard), dir: filepath.Join(n.dir, "estate")}
+	n.sim("init", "QSG1", "--platform", "zos", "--members", "QM01,QM02", "--backup-member", "QMBK", "--configure", "--no-sync",
+		"--zone", "UTC", "--start", n.start.Format("2006-01-02T15:04:05"), "--log-size", "64KiB", "--active-logs", "36", "--maxarch", "1000",
+		"--dsblock", "8KiB", "--smds-primary", "1MiB")
+	n.sim("mqsc", "QM01", "ALTER CFSTRUCT(APP1) DSEXPAND(NO)")
+
+	source, _ := policies.BundledSource(policy)
+	for _, edit := range [][2]string{
+		{`policy "` + policy + `"`, `policy "site"`},
+		{`= "plan"`, `= "apply"`},
+		{`page_set_generations = 0`, `page_set_generations = 1`},
+		{`task "archive" "archives" {`, `task "archive" "archives" {
+    allow = ["delete", "archive", "alert", "delete-archive-logs", "migrate-archive-logs"]`},
+	} {
+		if !strings.Contains(source, edit[0]) {
+			t.Fatalf("policy %s does not contain %s", policy, edit[0])
+		}
+		source = strings.ReplaceAll(source, edit[0], edit[1])
+	}
+	if !testrun.Nightly() { // sample the data sets only in the evening, to save runs
+		source = regexp.MustCompile(`(?s)(task "smdsexpand".*?cron += ")0 \*`).ReplaceAllString(source, "${1}0 19,20")
+	}
+	writeFile(t, filepath.Join(n.dir, "mqhk.d", "policy.hcl"), source)
+
+	var err error
+	if n.profile, err = workload.Named("quiet"); err != nil {
+		t.Fatal(err)
+	}
+	n.profile.Messages = workload.Messages{Persistent: testrun.Pick(5000.0, 1200.0), NonPersistent: 200}
+	n.profile.Weekend, n.profile.Long, n.profile.Queues[2].Keep = 1, workload.Long{}, 10
+	n.profile.Hours = slices.Repeat([]float64{1}, 24)
+	n.profile.Sizes.Typical = 1000
+	n.profile.Queues[2].Stays = workload.Span(time.Minute)
+	n.on(func(e *sim.Estate) error { return e.SetWorkload("QSG1", n.profile, 7) })
+	return n
+}
+
+func (n *groupNights) mqhk(args ...string) string {
+	n.Helper()
+	return mqhk(n.T, append([]string{"--config", filepath.Join(n.dir, "mqhk.d"), "--state", filepath.Join(n.dir, "state")}, args...)...)
+}
+
+func (n *groupNights) sim(args ...string) string {
+	n.Helper()
+	return n.mqhk(append([]string{"sim", "--estate", n.estate.dir}, args...)...)
+}
+
+func (n *groupNights) on(do func(*sim.Estate) error) {
+	n.Helper()
+	if err := n.estate.work(n.Context(), do); err != nil {
+		n.Fatal(err)
+	}
+}
+
+// serve runs the agent until shortly after the last night's archive task. Page
+// sets are backed up several times a day. On the first evening the SMDS of QM01 is
+// over 80% full for two hours.
+func (n *groupNights) serve(nights int) {
+	n.end = n.start.AddDate(0, 0, nights-1).Add(7*time.Hour + 45*time.Minute)
+	run := simulation{estate: n.estate, until: n.end, onRun: n.record}
+	job := func(after time.Duration, do func()) {
+		run.jobs = append(run.jobs, siteJob{n.start.Add(after), func(context.Context) error { do(); return nil }})
+	}
+	job(time.Minute, n.fillDataSet)
+	job(5*time.Minute, n.backUpPageSets)
+	job(2*time.Hour, func() { n.sim("fault", "QSG1", "drain", largeQueue) })
+	for after := testrun.Pick(3*time.Hour, 6*time.Hour) + 5*time.Minute; n.start.Add(after).Before(n.end); after += testrun.Pick(3*time.Hour, 12*time.Hour) {
+		job(after, n.backUpPageSets)
+	}
+	a := newApp(io.Discard, io.Discard)
+	a.config, a.state = filepath.Join(n.dir, "mqhk.d"), filepath.Join(n.dir, "state")
+	if err := run.run(n.Context(), a, selection{}); err != nil {
+		n.Fatal(err)
+	}
+}
+
+func (n *groupNights) fillDataSet() {
+	n.on(func(e *sim.Estate) error {
+		err := e.Group("QSG1").Connect("QSG1").Define(n.Context(), largeQueue)
+		for err == nil && e.Group("QSG1").Status().Structures[0].DataSets[0].PercentUsed < 82 {
+			err = e.Group("QSG1").Connect("QM01").Put(n.Context(), largeQueue, engine.Message{Body: make([]byte, 70<<10)})
+		}
+		return err
+	})
+}
+
+func (n *groupNights) backUpPageSets() {
+	n.sim("mqsc", "QMBK", "ARCHIVE LOG") // a checkpoint, so that each note has its own RBA
+	n.mqhk("note", "pageset-backup", "QSG1")
+	n.on(func(e *sim.Estate) error {
+		n.archivesAtBackup = append(n.archivesAtBackup, e.Group("QSG1").Status().Members[0].Archives)
+		return nil
+	})
+}
+
+// record collects the commands of a run and fails on a run that did not succeed.
+func (n *groupNights) record(f agent.Firing, record record.Record) error {
+	if err := checkRun(record); err != nil {
+		return err
+	}
+	if t := record.Targets[0]; !hasFinding(t, finding.FirstRun) {
+		for _, a := range t.Actions {
+			if a.Outcome == string(plugins.Done) {
+				n.done = append(n.done, doneCommand{f.At, a.QueueManager, a.Command})
+			}
+		}
+	}
+	return nil
+}
+
+func (n *groupNights) commands(prefix string) []doneCommand {
+	return slices.DeleteFunc(slices.Clone(n.done), func(c doneCommand) bool { return !strings.HasPrefix(c.text, prefix) })
+}
+
+// checkBackups checks that APP1 was backed up on QMBK at every interval.
+func (n *groupNights) checkBackups(interval time.Duration) {
+	backups := n.commands("BACKUP CFSTRUCT(APP1)")
+	if due := int(n.end.Sub(n.start) / interval); len(backups) < max(due-1, 1) { // the first run is a dry run
+		n.Fatalf("%d backups, want about %d", len(backups), due)
+	}
+	for i, b := range backups {
+		if b.member != "QMBK" || i > 0 && b.at.Sub(backups[i-1].at) != interval {
+			n.Fatalf("backup %d of %v is not on QMBK, %s after the previous one", i, backups, interval)
+		}
+	}
+}
+
+var archiveOfQM01 = regexp.MustCompile(`'(\S*QM01\S*\.A(\d{7}))'`)
+
+// checkArchiveLogs checks that the archive logs of QM01 were removed with the
+// given command, up to the oldest page set backup that the policy keeps.
+func (n *groupNights) checkArchiveLogs(command string, generations int) {
+	removed := n.commands(command)
+	if all := len(n.commands("DELETE")) + len(n.commands("HMIGRATE")); all != len(removed) {
+		n.Errorf("%d of %d archive logs were not removed with %s", all-len(removed), all, command)
+	}
+	newest := 0
+	for _, c := range removed {
+		if m := archiveOfQM01.FindStringSubmatch(c.text); m != nil {
+			number, _ := strconv.Atoi(m[2])
+			newest = max(newest, number)
+		}
+	}
+	backups := append([]int{0}, n.archivesAtBackup...)
+	kept := len(backups) - generations
+	if newest <= backups[kept-1] || newest > backups[kept] {
+		n.Errorf("archive logs were removed up to number %d, want between %d and %d; page set backups were at %v",
+			newest, backups[kept-1], backups[kept], n.archivesAtBackup)
+	}
+	n.Logf("%d backups of APP1, %d archive logs removed", len(n.commands("BACKUP CFSTRUCT(APP1)")), len(removed))
+}
+
+// failAndRecover checks that RECOVER returns the persistent messages and no others.
+func (n *groupNights) failAndRecover() {
+	browse := func(persistentOnly bool) (all []string) {
+		n.on(func(e *sim.Estate) error {
+			for _, q := range n.profile.Queues {
+				messages, err := e.Group("QSG1").Connect("QSG1").Browse(q.Name)
+				if err != nil {
+					return err
+				}
+				for _, m := range messages {
+					if m.Persistent || !persistentOnly {
+						all = append(all, fmt.Sprintf("%s %d %x", q.Name, m.Sequence, m.Body))
+					}
+				}
+			}
+			return nil
+		})
+		return all
+	}
+	n.on(func(e *sim.Estate) error {
+		return e.Group("QSG1").Connect("QM02").Put(n.Context(), n.profile.Queues[0].Name, engine.Message{Body: []byte("nonpersistent")})
+	})
+	want := browse(true)
+	n.sim("fault", "QSG1", "fail-structure", "APP1")
+	n.sim("mqsc", "QMBK", "RECOVER CFSTRUCT(APP1)")
+	if got := browse(false); len(want) == 0 || !slices.Equal(got, want) {
+		n.Errorf("the %d messages after RECOVER are not the %d persistent ones before the failure", len(got), len(want))
+	}
+}
