@@ -196,7 +196,7 @@ func (g *groupSite) order(mode connect.Mode, names ...string) Order {
 	g.runs++
 	return Order{
 		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: chosen, Targets: []mq.Target{g.target}, Ledger: g.ledger,
-		Gate: connect.New(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Binds: g.binds,
+		Gate: connect.New(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Binds: constraintsOrNone(g.binds),
 		After: func(time.Duration) <-chan time.Time {
 			g.t.Error("the run slept instead of advancing the simulated clock")
 			return time.After(0)

@@ -96,9 +96,6 @@ func (r *planner) disagreements(j job, p *jobPlan) []finding.Finding {
 // those of every task of the configuration that applies on this target.
 func (r *planner) bindings(j job) []Binding {
 	all := []Binding{j.binding()}
-	if r.Binds == nil {
-		return all
-	}
 	for _, b := range r.Binds(j.target) {
 		if b != all[0] {
 			all = append(all, b)

@@ -32,7 +32,7 @@ func extents() recovery.Inventory {
 
 // roomOf asks for room on the log of extents.
 func roomOf(need int64, change func(*planner, *job, *jobPlan)) record.Target {
-	r := newPlanner(Order{Need: need, Gate: connect.New(connect.Plan, nil)})
+	r := newPlanner(Order{Binds: noConstraints, Need: need, Gate: connect.New(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault"}}
 	j.request.Promise = recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}

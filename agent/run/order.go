@@ -49,7 +49,7 @@ type Order struct {
 	Keepers map[string]store.Store
 	// Binds gives what the tasks of the configuration that apply on schedule
 	// promise a target: each binds the guard beside the task that runs.
-	// nil: none does.
+	// Required: Plan, PlanToKeep and Run return ErrNoConstraints if it is nil.
 	Binds func(mq.Target) []Binding
 	// ConfigChanged reports whether the configuration files differ from those
 	// that this order was built from. An apply calls it before each action or batch

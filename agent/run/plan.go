@@ -19,6 +19,11 @@ import (
 // ErrNoTarget says that no task of the policies matches any target.
 var ErrNoTarget = errors.New("no task of the policies matches a target")
 
+// ErrNoConstraints means that the caller did not supply the retention constraints
+// of the configuration. Without them, one policy could delete a segment that
+// another retains.
+var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
+
 // ConfigError holds the mistakes of task configurations that only the
 // plugins could find.
 type ConfigError struct{ Diagnostics policies.Diagnostics }
@@ -53,6 +58,9 @@ func (r *planner) plan(ctx context.Context) (record.Record, error) {
 // be used says so. Of a kept plan there must be none: it is carried out once,
 // and what could not be would have to be planned anew.
 func (r *planner) ready(ctx context.Context) ([]job, error) {
+	if r.Binds == nil {
+		return nil, ErrNoConstraints
+	}
 	jobs, err := r.useKept(r.jobs())
 	if err != nil {
 		return nil, err

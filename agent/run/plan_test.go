@@ -147,7 +147,8 @@ func order(t *testing.T, text string, started keepers) Order {
 		t.Fatal(err)
 	}
 	return Order{
-		ID: "r1", Policies: chosen, Targets: script.Targets(), Plugins: started,
+		Binds: noConstraints,
+		ID:    "r1", Policies: chosen, Targets: script.Targets(), Plugins: started,
 		Gate: connect.New(connect.Plan, map[string]connect.Dialer{"QM1": connect.Transcript(script)}),
 		Log:  slog.New(slog.DiscardHandler),
 		Now:  func() time.Time { return time.Unix(0, 0).UTC() },

@@ -206,7 +206,7 @@ func (s *station) order(mode connect.Mode, policy string) Order {
 		Stores:  map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
 		Keepers: keepers, Ledger: s.ledger,
 		Gate:      connect.New(mode, map[string]connect.Dialer{"ORDERS": connect.Hosted(dial, Knowledge{s.ledger, keepers})}),
-		Simulated: []string{"ORDERS"}, Plugins: inProcess{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Binds: s.binds,
+		Simulated: []string{"ORDERS"}, Plugins: inProcess{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Binds: constraintsOrNone(s.binds),
 	}
 }
 
