@@ -1,7 +1,5 @@
 # golangci-lint v2, pinned in tools/lint. Run it with
 #   go tool -modfile=tools/lint/go.mod golangci-lint run
-# Each linter is here for a mistake that matters in this program. Which room may
-# import which, and how long a file may be, are tests (internal/house).
 version: "2"
 
 run:
@@ -10,7 +8,7 @@ run:
 linters:
   default: none
   enable:
-    # errors: dropped ones, and those compared instead of asked with errors.Is
+    # error handling
     - errcheck
     - errorlint
     - nilerr
@@ -36,8 +34,11 @@ linters:
     - unconvert
     - unparam
     - unused
-    # what a reader meets
+    # package layers
+    - depguard
+    # readability
     - funlen
+    - godox
     - misspell
     - nakedret
     - nestif
@@ -47,9 +48,71 @@ linters:
     - thelper
     - usetesting
   settings:
+    depguard: # the layers in ARCHITECTURE.md
+      rules:
+        core:
+          files: ["${config-path}/core/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent, desc: core is the lowest layer}
+            - {pkg: github.com/mqhk/mqhk/plugins, desc: core is the lowest layer}
+            - {pkg: github.com/mqhk/mqhk/policies, desc: core is the lowest layer}
+            - {pkg: github.com/mqhk/mqhk/internal/cli, desc: core is the lowest layer}
+        retention-rule:
+          files: ["${config-path}/core/recovery/**", "!$test"]
+          list-mode: strict
+          allow:
+            - $gostd
+            - github.com/mqhk/mqhk/core/finding
+            - github.com/mqhk/mqhk/internal/humanize
+        formats:
+          files: ["${config-path}/core/format/**", "!$test"]
+          list-mode: strict
+          allow:
+            - $gostd
+            - golang.org/x/text
+            - github.com/mqhk/mqhk/core/format
+            - github.com/mqhk/mqhk/internal/humanize
+        plugins-and-policies:
+          files: ["${config-path}/plugins/**", "${config-path}/policies/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent, desc: plugins plan and only the agent acts}
+            - {pkg: github.com/mqhk/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
+        agent:
+          files: ["${config-path}/agent/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
+            - {pkg: github.com/spf13/cobra, desc: flags belong in internal/cli}
+        simulator:
+          files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/sim/**", "!${config-path}/internal/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/core/sim, desc: reach the simulator through agent/connect/sim}
+        grpc:
+          files: ["$all", "!${config-path}/plugins/serve/**", "!${config-path}/agent/pluginhost/**"]
+          deny:
+            - {pkg: google.golang.org/grpc, desc: only for plugins/serve and agent/pluginhost}
+            - {pkg: google.golang.org/protobuf, desc: only for plugins/serve and agent/pluginhost}
+            - {pkg: github.com/hashicorp/go-plugin, desc: only for plugins/serve and agent/pluginhost}
+        hcl:
+          files: ["$all", "!${config-path}/policies/**", "!${config-path}/internal/cli/**"]
+          deny:
+            - {pkg: github.com/hashicorp/hcl, desc: only for policies and the CLI}
+            - {pkg: github.com/zclconf/go-cty, desc: only for policies and the CLI}
+        sqlite:
+          files: ["$all", "!${config-path}/agent/ledger/**"]
+          deny:
+            - {pkg: modernc.org/sqlite, desc: only for agent/ledger}
+            - {pkg: github.com/ncruces/go-sqlite3, desc: only for agent/ledger}
+        test-only:
+          files: ["!$test", "!${config-path}/internal/testutil/**"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/internal/testutil, desc: only for tests}
+            - {pkg: pgregory.net/rapid, desc: only for tests}
+            - {pkg: github.com/rogpeppe/go-internal, desc: only for tests}
+            - {pkg: github.com/google/go-cmp, desc: only for tests}
+            - {pkg: go.uber.org/goleak, desc: only for tests}
     errcheck:
       exclude-functions:
-        # They write to buffers that grow in memory.
+        # Writes to memory cannot fail.
         - (*bytes.Buffer).Write
         - (*strings.Builder).WriteString
         - (*strings.Builder).WriteByte
@@ -66,15 +129,17 @@ linters:
     gocritic:
       enabled-tags: [diagnostic, performance]
       disabled-checks:
-        - hugeParam # the words of the house are plain values on purpose
+        - hugeParam # domain types are passed by value on purpose
         - rangeValCopy
         - appendCombine
         - evalOrder
+    godox:
+      keywords: [TODO, FIXME, XXX, HACK] # file an issue instead
     govet:
       enable-all: true
       disable:
-        - fieldalignment # fields stand in the order of their meaning
-        - shadow # err and ok are shadowed on purpose, and short functions show it
+        - fieldalignment # fields are ordered for the reader
+        - shadow # shadowing err and ok is idiomatic
     nakedret:
       max-func-lines: 0
     nestif:
@@ -96,6 +161,8 @@ linters:
         - name: errorf
         - name: exported
           arguments: [sayRepetitiveInsteadOfStutters, disableStutteringCheck]
+        - name: file-length-limit
+          arguments: [{max: 800}]
         - name: increment-decrement
         - name: indent-error-flow
         - name: package-comments
@@ -112,15 +179,14 @@ linters:
         - name: var-naming
           arguments: [[], [], [{skip-package-name-checks: true}]]
     sloglint:
-      # The fixed keys of a log record: policy target task plugin run action
-      # segment dur err, and what one room adds to them.
+      # Standard keys: policy, target, task, plugin, run, action, segment, dur, err.
       no-mixed-args: true
       static-msg: true
       no-raw-keys: false
       key-naming-case: snake
       forbidden-keys: [error, duration, queueManager, msg, level, time, source]
     staticcheck:
-      checks: ["all", "-ST1000", "-ST1016", "-ST1020", "-ST1021", "-ST1022", "-QF*"] # QF: taste
+      checks: ["all", "-ST1000", "-ST1016", "-ST1020", "-ST1021", "-ST1022", "-QF*"] # QF: style suggestions
     thelper:
       test: {first: false, name: false, begin: false}
       fuzz: {first: false, name: false, begin: false}
@@ -128,7 +194,7 @@ linters:
   exclusions:
     generated: strict
     presets:
-      - std-error-handling # Close, Flush, Fprint on a terminal and the like
+      - std-error-handling # Close, Flush, Fprint and similar
     rules:
       - path: _test\.go
         linters: [funlen, unparam, noctx, contextcheck, gocritic, errcheck, misspell]
@@ -142,8 +208,7 @@ issues:
 
 formatters:
   enable:
-    # Not gofumpt: it takes each row of a table of cases apart, and such tables
-    # (the catalogue of findings, most tests) are read as tables here.
+    # Not gofumpt: it splits the rows of table-driven tests over several lines.
     - gofmt
   exclusions:
     generated: strict

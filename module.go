@@ -1,9 +1,8 @@
-// Package mqhk holds what the module is made with: mqhk plugin new writes the
-// same versions into the module of a new plugin, whose packages are the same
-// ones then, and need no network where these are there.
+// Package mqhk embeds this module's go.mod and go.sum. The command mqhk plugin new copies
+// their versions into a new plugin, so that it builds from the same module cache.
 package mqhk
 
-import _ "embed" // of the two files
+import _ "embed" // for go:embed
 
 // GoMod is the module's go.mod.
 //

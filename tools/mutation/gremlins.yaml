@@ -1,13 +1,13 @@
-# Which mutants gremlins makes of core/recovery. docs/development.md has the
-# command. The rule is small and decides what is deleted: every kind is on.
+# Mutation testing of core/recovery; docs/mutation.md has the command. The package
+# is small and decides what is deleted, so every mutant type is enabled.
 unleash:
   workers: 2
-  # test-cpu stays unset: gremlins 0.6.0 hands it on in a form that go test
-  # refuses, and counts each refusal as a mutant that a test killed.
-  timeout-coefficient: 40 # compiling the mutant counts, and the first run had it cached
+  # test-cpu stays unset: gremlins 0.6.0 passes it in a form that go test
+  # rejects, and counts each rejection as a killed mutant.
+  timeout-coefficient: 40 # a mutant must be compiled; the baseline run was cached
   threshold:
     efficacy: 90
-    mutant-coverage: 65 # the condition of a case counts as not covered: docs/mutation.md
+    mutant-coverage: 65 # switch case conditions count as not covered; see docs/mutation.md
 mutants:
   arithmetic-base:
     enabled: true

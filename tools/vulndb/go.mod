@@ -1,5 +1,5 @@
-// The vulnerability database that govulncheck reads, as a module: its folder
-// data/osv is data only, nothing imports it. So go mod tidy must not be run here.
+// Pins the vulnerability database that govulncheck reads. Nothing imports it, so do
+// not run go mod tidy here: it would remove the requirement.
 module github.com/mqhk/mqhk/tools/vulndb
 
 go 1.26.0
