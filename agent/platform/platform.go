@@ -18,6 +18,7 @@ import (
 // Driver implements one platform.
 type Driver interface {
 	connect.Scope
+	InputParser
 
 	// Info returns the fixed properties of the platform.
 	Info() Info
@@ -68,6 +69,19 @@ type Info struct {
 	// StablePositions is set if log positions from different snapshots can be
 	// compared, as RBAs can.
 	StablePositions bool
+
+	// RemovesSegments is set if a queue manager can be configured to remove
+	// segments itself, regardless of holds and notes.
+	RemovesSegments bool
+
+	// ShortNames is set if a segment's name may be written without its extension.
+	ShortNames bool
+
+	// SharingGroups is set if queue managers can form queue-sharing groups.
+	SharingGroups bool
+
+	// TranscriptsOnly is set if real systems are reached only through transcripts.
+	TranscriptsOnly bool
 
 	// OptIn maps an action kind to the capability that a task must list before
 	// such actions are run. Without it they are only reported.

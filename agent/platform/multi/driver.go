@@ -19,7 +19,9 @@ import (
 type Driver struct{}
 
 // Info describes Multiplatforms.
-func (Driver) Info() platform.Info { return platform.Info{MarksArchived: true} }
+func (Driver) Info() platform.Info {
+	return platform.Info{MarksArchived: true, RemovesSegments: true, ShortNames: true}
+}
 
 // Observe reads the queue manager's status and log directory.
 func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {

@@ -27,7 +27,7 @@ var _ platform.Tracker = Driver{}
 // Info describes z/OS.
 func (Driver) Info() platform.Info {
 	return platform.Info{
-		Migrates: true, ObserveOnDemand: true, StablePositions: true,
+		Migrates: true, ObserveOnDemand: true, StablePositions: true, SharingGroups: true, TranscriptsOnly: true,
 		OptIn: map[plugins.Kind]string{
 			plugins.KindDelete:  policies.AllowDeleteArchiveLogs,
 			plugins.KindArchive: policies.AllowMigrateArchiveLogs,

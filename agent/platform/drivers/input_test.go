@@ -1,0 +1,109 @@
+package drivers
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+func TestParseSegment(t *testing.T) {
+	for _, test := range []struct {
+		platform   mq.Platform
+		text, want string
+		wantErr    string
+	}{
+		{mq.Multiplatforms, "S9999998.LOG", "S9999998.LOG", ""},
+		{mq.Multiplatforms, " s9999998.log ", "S9999998.LOG", ""},
+		{mq.Multiplatforms, "S9999998", "S9999998.LOG", ""},
+		{mq.Multiplatforms, "", "", ""},
+		{mq.Multiplatforms, "105", "", "is no name of a log extent"},
+		{mq.Multiplatforms, "S999998", "", "is no name of a log extent"},
+		{mq.Multiplatforms, "S9999998.LFH", "", "is no name of a log extent"},
+		{mq.Multiplatforms, "LIB/S9999998.LOG", "", "is no name of a log extent"},
+		{mq.Multiplatforms, "AMQA000001", "", "is no name of a log extent"},
+		{mq.Multiplatforms, "R0000009", "", "kept for reuse"},
+		{mq.IBMi, "qmorders/amqa000001", "QMORDERS/AMQA000001", ""},
+		{mq.IBMi, "AMQA000001", "AMQA000001", ""},
+		{mq.IBMi, "LIB/", "", "LIBRARY/RECEIVER"},
+		{mq.IBMi, "105", "", "LIBRARY/RECEIVER"},
+		{mq.IBMi, "S0000123.LOG", "", "LIBRARY/RECEIVER"},
+		{mq.ZOS, "hlq.archlog.a0000001", "HLQ.ARCHLOG.A0000001", ""},
+	} {
+		got, err := platform.ParseOptionalSegment(For(mq.Target{Platform: test.platform}), test.text)
+		if got != test.want || (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
+			t.Errorf("%s %q: %q, %v", test.platform, test.text, got, err)
+		}
+	}
+}
+
+func TestParseRange(t *testing.T) {
+	for _, test := range []struct {
+		platform   mq.Platform
+		text, want string
+	}{
+		{mq.Multiplatforms, "s0000105", "S0000105.LOG"},
+		{mq.Multiplatforms, "S0000105..S0000107.LOG", "S0000105.LOG..S0000107.LOG"},
+		{mq.Multiplatforms, "../../S0000105.LOG", ""},
+		{mq.Multiplatforms, "R0000105.LOG", ""},
+		{mq.IBMi, "amqa000001@2026-05-27T13:59:00", "AMQA000001@2026-05-27T13:59:00"},
+	} {
+		got, err := For(mq.Target{Platform: test.platform}).ParseRange(test.text)
+		if got != test.want || (err == nil) != (test.want != "") {
+			t.Errorf("%q: %q, %v", test.text, got, err)
+		}
+	}
+}
+
+func TestResolveNoteValidation(t *testing.T) {
+	qm1 := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
+	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
+	qm01 := mq.Target{Name: "QM01", Platform: mq.ZOS}
+	tests := []struct {
+		target            mq.Target
+		kind              string
+		segment, position string
+		err               string
+	}{
+		{qm1, "replayed", "S0000123.LOG", "", ""},
+		{qm1, "saved", "S9999999.LOG", "", ""},
+		{qm1, platform.NoteDataBackup, "S0000123.LOG", "", ""},
+		{qm1, platform.NoteDataBackup, "", "", ""}, // read from the queue manager
+		{qm1, platform.NoteDataBackup, "", "<0:0:8:65136>", "names no extent"},
+		{qm1, "replayed", "", "", "names no extent"},
+		{qm1, "replayed", "", "4711", "names no extent"},
+		{qm1, platform.NoteShipped, "", "", "names no extent"},
+		{qm1, "replayed", "S123.LOG", "", "is no name of a log extent"},
+		{qm1, "replayed", "QM1/S0000123.LOG", "", "is no name of a log extent"},
+		{qm1, "saved", "AMQA000001", "", "is no name of a log extent"},
+		{qm1, "saved", "AMQHLCTL.LFH", "", "is no name of a log extent"},
+		{qm1, "saved", "R0000123.LOG", "", "kept for reuse"},
+		{orders, "saved", "QMORDERS/AMQA000001", "", ""},
+		{orders, platform.NoteDataBackup, "", "", ""}, // rejected later, by the ledger
+		{qm01, platform.NotePageSetBackup, "MQP.QM01.ARC1.A0000001", "", "names no RBA"},
+		{qm01, platform.NotePageSetBackup, "", "yesterday", "--position"},
+		{qm01, platform.NotePageSetBackup, "", "2FC0007000", "--position"},
+		{qm01, platform.NotePageSetBackup, "", "0000002fc0007000", ""},
+		{qm01, platform.NotePageSetBackup, "", "002FC0007000", ""},
+		{qm01, "saved", "MQP.QM01.ARC1.A0000001", "", ""},
+	}
+	for _, test := range tests {
+		request := platform.NoteRequest{Note: platform.Note{Kind: test.kind, Segment: test.segment, Position: test.position}}
+		_, err := For(test.target).ResolveNote(t.Context(), knownPoints{}, test.target, request)
+		isInvalid := errors.As(err, new(*platform.InvalidNoteError))
+		if (err == nil) != (test.err == "") || err != nil && (!strings.Contains(err.Error(), test.err) || !isInvalid) {
+			t.Errorf("%s of %s, %q, %q: %v, want %q", test.kind, test.target, test.segment, test.position, err, test.err)
+		}
+	}
+}
+
+// knownPoints is a note source whose inventory has both recovery points.
+type knownPoints struct{ platform.NoteSource }
+
+func (knownPoints) Inventory(context.Context) (recovery.Inventory, error) {
+	return recovery.Inventory{Needs: []recovery.Need{{Kind: recovery.Restart, Name: "S0000002.LOG"}, {Kind: recovery.Media, Name: "S0000001.LOG"}}}, nil
+}

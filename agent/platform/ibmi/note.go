@@ -1,0 +1,40 @@
+package ibmi
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// ParseSegment accepts RECEIVER and LIBRARY/RECEIVER.
+func (Driver) ParseSegment(name string) (string, error) {
+	upper := strings.ToUpper(name)
+	for part := range strings.SplitSeq(upper, "/") {
+		if err := cl.CheckName(part); err != nil {
+			return "", fmt.Errorf("%q: %w; write it as RECEIVER or LIBRARY/RECEIVER", name, err)
+		}
+	}
+	return upper, nil
+}
+
+// ParseRange only converts text to upper case, because a name may end in @TIME.
+func (Driver) ParseRange(text string) (string, error) { return strings.ToUpper(text), nil }
+
+// ResolveNote validates a note. It never reads from the queue manager.
+func (d Driver) ResolveNote(_ context.Context, _ platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
+	if err := request.RejectPageSets(target); err != nil {
+		return platform.NoteSet{}, err
+	}
+	note, err := request.SingleNote(d, target)
+	if err != nil {
+		return platform.NoteSet{}, err
+	}
+	if note.Kind == platform.NoteShipped && note.Segment == "" {
+		return platform.NoteSet{}, platform.InvalidNotef("%s of %s names no receiver: add --segment NAME", note.Kind, target)
+	}
+	return platform.NoteSet{Notes: []platform.Note{note}}, nil
+}

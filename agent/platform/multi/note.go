@@ -1,0 +1,124 @@
+package multi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// ParseSegment accepts S0000123.LOG and S0000123. It rejects extents that are
+// kept for reuse.
+func (Driver) ParseSegment(name string) (string, error) {
+	name = strings.ToUpper(name)
+	if !strings.Contains(name, ".") {
+		name += ".LOG"
+	}
+	switch letter, _, err := mq.ParseExtent(name); {
+	case err != nil:
+		return "", fmt.Errorf("%w: write it as S0000123.LOG", err)
+	case letter != mq.LogExtent:
+		return "", fmt.Errorf("%s is kept for reuse and holds no log", name)
+	}
+	return name, nil
+}
+
+// ParseRange accepts an extent or a range A..B. Each extent may end in @CHECKSUM.
+func (d Driver) ParseRange(text string) (string, error) {
+	var bounds []string
+	for bound := range strings.SplitSeq(strings.ToUpper(text), "..") {
+		name, checksum, hasChecksum := strings.Cut(bound, "@")
+		name, err := d.ParseSegment(name)
+		if err != nil {
+			return "", err
+		}
+		if hasChecksum {
+			name += "@" + checksum
+		}
+		bounds = append(bounds, name)
+	}
+	return strings.Join(bounds, ".."), nil
+}
+
+// ResolveNote requires an extent, because a position alone cannot be located in
+// the log. A data backup with neither gets the current recovery points.
+func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
+	if err := request.RejectPageSets(target); err != nil {
+		return platform.NoteSet{}, err
+	}
+	note, err := request.SingleNote(d, target)
+	switch {
+	case err != nil:
+		return platform.NoteSet{}, err
+	case note.Segment != "":
+		return platform.NoteSet{Notes: []platform.Note{note}}, nil
+	case note.Kind != platform.NoteDataBackup || note.Position != "":
+		return platform.NoteSet{}, platform.InvalidNotef("%s of %s names no extent: add --segment S0000123.LOG", note.Kind, target)
+	}
+	inventory, err := source.Inventory(ctx)
+	if err != nil {
+		return platform.NoteSet{}, fmt.Errorf("reading the recovery points of %s: %w", target.Name, err)
+	}
+	if note.Segment, note.Position, err = backupStart(inventory); err != nil {
+		return platform.NoteSet{}, fmt.Errorf("no note recorded for %s: %w; name the oldest extent that the backup needs with --segment", target.Name, err)
+	}
+	return platform.NoteSet{Notes: []platform.Note{note}}, nil
+}
+
+// backupStart returns the first extent that a data backup taken now requires, and
+// both recovery points as text. It is the older of the restart and the media
+// recovery point (IBM MQ documentation, "Backing up queue manager data").
+//
+// A point known only from the error log is rejected: the backup could appear to
+// require less log than it does.
+func backupStart(inventory recovery.Inventory) (extent, position string, err error) {
+	const unknown = "the restart and media recovery points are not both known"
+	restart, media := oldestRequiredExtent(inventory, recovery.Restart), oldestRequiredExtent(inventory, recovery.Media)
+	if restart == "" || media == "" {
+		reasons := []string{unknown}
+		for _, f := range inventory.Open {
+			if f.Severity == finding.Critical {
+				reasons = append(reasons, f.Text)
+			}
+		}
+		return "", "", errors.New(strings.Join(reasons, "; "))
+	}
+	for _, required := range inventory.Needs {
+		if required.Logged {
+			return "", "", fmt.Errorf("%s; only the error log reports %s (%s)", unknown, required.Name, required.Source)
+		}
+	}
+	return olderExtent(restart, media), "RECLOG=" + restart + " MEDIALOG=" + media, nil
+}
+
+// oldestRequiredExtent returns the oldest extent in which a required range of the
+// given kind starts, or "" if there is none.
+func oldestRequiredExtent(inventory recovery.Inventory, kind recovery.NeedKind) string {
+	oldest := ""
+	for _, required := range inventory.Needs {
+		if letter, _, err := mq.ParseExtent(required.Name); required.Kind != kind || err != nil || letter != mq.LogExtent {
+			continue
+		}
+		if oldest == "" {
+			oldest = required.Name
+		}
+		oldest = olderExtent(oldest, required.Name)
+	}
+	return oldest
+}
+
+// olderExtent returns the older of two valid extent names. Extent numbers wrap
+// from 9999999 to 0.
+func olderExtent(a, b string) string {
+	_, first, _ := mq.ParseExtent(a)
+	_, second, _ := mq.ParseExtent(b)
+	if mq.ExtentDistance(first, second) < 0 {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,52 @@
+package multi
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+func TestBackupStart(t *testing.T) {
+	required := func(kind recovery.NeedKind, name string) recovery.Need { return recovery.Need{Kind: kind, Name: name} }
+	restart := func(name string) recovery.Need { return required(recovery.Restart, name) }
+	media := func(name string) recovery.Need { return required(recovery.Media, name) }
+	tests := []struct {
+		name              string
+		needs             []recovery.Need
+		segment, position string
+		err               string
+	}{
+		{name: "media is older", needs: []recovery.Need{restart("S0000112.LOG"), media("S0000104.LOG")},
+			segment: "S0000104.LOG", position: "RECLOG=S0000112.LOG MEDIALOG=S0000104.LOG"},
+		{name: "restart is older", needs: []recovery.Need{media("S0000120.LOG"), restart("S0000112.LOG")},
+			segment: "S0000112.LOG", position: "RECLOG=S0000112.LOG MEDIALOG=S0000120.LOG"},
+		{name: "extent numbers wrap", needs: []recovery.Need{restart("S0000001.LOG"), media("S9999998.LOG")},
+			segment: "S9999998.LOG", position: "RECLOG=S0000001.LOG MEDIALOG=S9999998.LOG"},
+		{name: "same extent", needs: []recovery.Need{restart("S0000007.LOG"), media("S0000007.LOG")},
+			segment: "S0000007.LOG", position: "RECLOG=S0000007.LOG MEDIALOG=S0000007.LOG"},
+		{name: "several media recovery points", needs: []recovery.Need{restart("S0000112.LOG"), media("S0000110.LOG"), media("S0000104.LOG"), media("S0000109.LOG")},
+			segment: "S0000104.LOG", position: "RECLOG=S0000112.LOG MEDIALOG=S0000104.LOG"},
+		{name: "no media recovery point", needs: []recovery.Need{restart("S0000128.LOG")}, err: "not both known; QM1: no response"},
+		{name: "no restart point", needs: []recovery.Need{media("S0000128.LOG"), required(recovery.Hold, "S0000001.LOG")}, err: "not both known"},
+		{name: "unnamed restart point", needs: []recovery.Need{restart(""), media("S0000128.LOG")}, err: "not both known"},
+		{name: "point from the error log", needs: []recovery.Need{{Kind: recovery.Restart, Name: "S0000112.LOG", Source: "AMQ7467I", Logged: true}, media("S0000104.LOG")},
+			err: "only the error log reports S0000112.LOG (AMQ7467I)"},
+		{name: "kept for reuse", needs: []recovery.Need{restart("R0000112.LOG"), media("S0000104.LOG")}, err: "not both known"},
+	}
+	for _, test := range tests {
+		inventory := recovery.Inventory{Needs: test.needs, Open: []finding.Finding{
+			finding.New(finding.NotAnswered, "QM1: no response"), {Severity: finding.Warning, Text: "a warning"}}}
+		segment, position, err := backupStart(inventory)
+		if test.err != "" {
+			if err == nil || !strings.Contains(err.Error(), test.err) || strings.Contains(err.Error(), "a warning") {
+				t.Errorf("%s: %v, want %q", test.name, err, test.err)
+			}
+			continue
+		}
+		if err != nil || segment != test.segment || position != test.position {
+			t.Errorf("%s: %s, %s, %v", test.name, segment, position, err)
+		}
+	}
+}

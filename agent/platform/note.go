@@ -1,0 +1,120 @@
+package platform
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// InputParser is the part of a [Driver] that validates an operator's input.
+type InputParser interface {
+	// ParseSegment returns the canonical form of a non-empty segment name in any
+	// case. An invalid name is an error, because a hold or note on it would
+	// retain either nothing or everything.
+	ParseSegment(name string) (string, error)
+
+	// ParseRange returns the canonical form of an argument of a restore: a
+	// segment name or a range A..B.
+	ParseRange(text string) (string, error)
+
+	// ResolveNote validates a request and returns the notes to record for it. It
+	// reads a missing log position from source. An invalid request is an
+	// [InvalidNoteError].
+	ResolveNote(ctx context.Context, source NoteSource, target mq.Target, request NoteRequest) (NoteSet, error)
+}
+
+// The note kinds that need platform-specific handling. The values are those of
+// the ledger.
+const (
+	NoteDataBackup    = "data-backup"
+	NotePageSetBackup = "pageset-backup"
+	NoteShipped       = "shipped"
+)
+
+// Note records a job of the site, such as a backup, and its position in the log.
+type Note struct {
+	ID           int64 // zero until the note is recorded
+	QueueManager string
+	Kind         string
+	At           time.Time // on the target's clock
+	Segment      string
+	Position     string
+	Text         string
+}
+
+// NoteRequest is a note as the operator entered it. QueueManager is the target's name.
+type NoteRequest struct {
+	Note
+	Member         string // limits the note to one member of a group
+	FromTranscript bool   // the operator named a transcript to read positions from
+}
+
+// NoteSet is the result of [InputParser.ResolveNote].
+type NoteSet struct {
+	Notes []Note
+
+	// PerMember is set if there is a note for each member. Otherwise Notes has
+	// exactly one element.
+	PerMember bool
+}
+
+// NoteSource provides the data from which a driver completes a note.
+type NoteSource interface {
+	// Query calls read with a read-only connection to the target.
+	Query(ctx context.Context, read func(context.Context, mq.Asker) error) error
+
+	// Inventory observes the target's log.
+	Inventory(ctx context.Context) (recovery.Inventory, error)
+
+	// Notes returns the active notes of a queue manager.
+	Notes(ctx context.Context, queueManager string) ([]Note, error)
+
+	// Warn logs a problem that does not prevent the note. args are as in log/slog.
+	Warn(message string, args ...any)
+}
+
+// InvalidNoteError reports a mistake in a [NoteRequest].
+type InvalidNoteError struct{ Reason string }
+
+func (e *InvalidNoteError) Error() string { return e.Reason }
+
+// InvalidNotef returns an [InvalidNoteError] with a formatted reason.
+func InvalidNotef(format string, args ...any) error {
+	return &InvalidNoteError{fmt.Sprintf(format, args...)}
+}
+
+// RejectPageSets returns an error if r notes a page set backup. Drivers of
+// platforms without page sets call it.
+func (r NoteRequest) RejectPageSets(target mq.Target) error {
+	if r.Kind != NotePageSetBackup {
+		return nil
+	}
+	return InvalidNotef("%s of %s: only z/OS has page sets; note a backup of the data as %s", r.Kind, target, NoteDataBackup)
+}
+
+// SingleNote validates r as a note on one queue manager and returns the note with
+// its segment name in canonical form.
+func (r NoteRequest) SingleNote(parser InputParser, target mq.Target) (Note, error) {
+	if r.FromTranscript || r.Member != "" {
+		return Note{}, InvalidNotef("%s: --transcript and --member are for a sharing group", target)
+	}
+	note := r.Note
+	var err error
+	if note.Segment, err = ParseOptionalSegment(parser, note.Segment); err != nil {
+		return Note{}, InvalidNotef("%s of %s: %v", r.Kind, target, err)
+	}
+	return note, nil
+}
+
+// ParseOptionalSegment is like [InputParser.ParseSegment], but ignores surrounding
+// spaces and accepts an empty name.
+func ParseOptionalSegment(parser InputParser, name string) (string, error) {
+	if name = strings.TrimSpace(name); name == "" {
+		return "", nil
+	}
+	return parser.ParseSegment(name)
+}

@@ -1,0 +1,251 @@
+package zos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+)
+
+// ParseSegment converts a data set name to upper case.
+func (Driver) ParseSegment(name string) (string, error) { return strings.ToUpper(name), nil }
+
+// ParseRange converts text to upper case.
+func (Driver) ParseRange(text string) (string, error) { return strings.ToUpper(text), nil }
+
+// ResolveNote returns a note for each member of a queue-sharing group, or one for
+// a stand-alone queue manager. It fails if the RBA of a running member is unknown.
+func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
+	isManual := request.Position != "" || request.Segment != ""
+	readsUsage := request.Kind == platform.NotePageSetBackup && !isManual && request.Member == ""
+	if !target.Group && !readsUsage {
+		note, err := d.standAloneNote(target, request)
+		return platform.NoteSet{Notes: []platform.Note{note}}, err
+	}
+
+	request.Member = strings.ToUpper(request.Member)
+	if err := checkMemberRequest(target, request); err != nil {
+		return platform.NoteSet{}, err
+	}
+	if isManual {
+		note := request.Note
+		note.QueueManager, note.Text = request.Member, noteText(target, request.Text, "")
+		var err error
+		note.Position, err = parsePosition(note.Position)
+		return platform.NoteSet{Notes: []platform.Note{note}, PerMember: true}, err
+	}
+	notes, err := notesFromUsage(ctx, source, target, request)
+	return platform.NoteSet{Notes: notes, PerMember: true}, err
+}
+
+func (d Driver) standAloneNote(target mq.Target, request platform.NoteRequest) (platform.Note, error) {
+	note, err := request.SingleNote(d, target)
+	if err != nil {
+		return note, err
+	}
+	if note.Position == "" && note.Kind == platform.NotePageSetBackup {
+		return note, platform.InvalidNotef("%s of %s names no RBA: omit --segment to read it from DISPLAY USAGE, or give --position", note.Kind, target)
+	}
+	note.Position, err = parsePosition(note.Position)
+	return note, err
+}
+
+// parsePosition returns the canonical form of an RBA, which may be empty.
+func parsePosition(text string) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	rba, err := bsds.ParseRBA(text)
+	if err != nil {
+		return "", platform.InvalidNotef("--position: %v", err)
+	}
+	return rba.String(), nil
+}
+
+func checkMemberRequest(target mq.Target, r platform.NoteRequest) error {
+	switch {
+	case r.Kind != platform.NotePageSetBackup && r.Kind != platform.NoteShipped:
+		return platform.InvalidNotef("%s of %s: a sharing group has no log of its own; record the note for the member that owns the segment", r.Kind, target)
+	case r.Member != "" && !slices.Contains(target.Members, r.Member):
+		return platform.InvalidNotef("%q is not a member of %s; its members are %s", r.Member, target.Name, strings.Join(target.Members, ", "))
+	case r.Segment != "" && r.Member == "":
+		return platform.InvalidNotef("--segment belongs to one member: name it with --member")
+	case r.Position != "" && r.Member == "":
+		return platform.InvalidNotef("an RBA belongs to one member's log: name it with --member")
+	}
+	return nil
+}
+
+// noteText joins the operator's comment and the values read from the member. The
+// text is stored in the ledger and parsed by [zos.Note].
+func noteText(target mq.Target, comment, values string) string {
+	if values != "" {
+		comment += ": " + values
+	}
+	text := strings.TrimPrefix(comment, ": ")
+	if !target.Group {
+		return text
+	}
+	return zos.Signed(text, target.Name)
+}
+
+// memberPosition is the log position from which a member's log is required.
+type memberPosition struct {
+	member string
+	rba    string
+	lrsn   bsds.LRSN // of the oldest structure backup, if the member showed one
+	values string    // the RBAs from which rba was chosen, as name=RBA
+}
+
+// notesFromUsage builds the members' notes from the output of DISPLAY USAGE.
+func notesFromUsage(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) ([]platform.Note, error) {
+	var group zos.Group
+	err := source.Query(ctx, func(ctx context.Context, querier mq.Asker) (err error) {
+		group, err = zos.Read(ctx, querier, target, zos.Usage|zos.Notes)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("no note recorded for %s: %w", target.Name, err)
+	}
+	if request.Kind == platform.NotePageSetBackup && request.Member == "" {
+		// The earlier notes of a stopped member keep more log than a new one would.
+		group.Members = slices.DeleteFunc(group.Members, func(m zos.Member) bool { return m.Status.Down() && !m.Usage.Known })
+	}
+	positions, err := memberPositions(group, request.Member)
+	if err != nil {
+		advice := "give the RBA by hand with --position"
+		if target.Group {
+			advice = "give the value of each member by hand with --member and --position"
+		}
+		return nil, fmt.Errorf("no note recorded for %s: %w; %s", target.Name, err, advice)
+	}
+
+	var notes []platform.Note
+	for _, p := range positions {
+		if request.Kind == platform.NoteShipped {
+			if err := p.rewindToPageSetBackup(ctx, source, target.Name, group); err != nil {
+				return nil, err
+			}
+		}
+		if p.lrsn.Known() {
+			p.values += " lrsn=" + p.lrsn.String()
+		}
+		notes = append(notes, platform.Note{
+			QueueManager: p.member, Kind: request.Kind, At: group.Observed, Position: p.rba, Text: noteText(target, request.Text, p.values),
+		})
+	}
+	return notes, nil
+}
+
+// memberPositions returns the position of the member named only, or of all members
+// if only is empty.
+func memberPositions(group zos.Group, only string) ([]memberPosition, error) {
+	if group.Observed.IsZero() {
+		return nil, errors.New("the time of the responses is unknown (CLOCK)")
+	}
+	for _, f := range group.Open {
+		if f.Code == finding.FactsUnreadable { // the note would outlive the warning
+			return nil, errors.New(f.Text)
+		}
+	}
+	var positions []memberPosition
+	for _, m := range group.Members {
+		if only != "" && m.Name != only {
+			continue
+		}
+		oldest, values, err := oldestRequiredRBA(m.Usage)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", m.Name, err)
+		}
+		positions = append(positions, memberPosition{m.Name, oldest.String(), m.Usage.Structures.From, values})
+	}
+	if len(positions) == 0 {
+		return nil, errors.New("no member responded")
+	}
+	return positions, nil
+}
+
+// oldestRequiredRBA returns the oldest RBA in usage, and all its RBAs as text. A
+// page set backup is recovered from the restart RBA at the time of the backup,
+// never from a later one, and it also requires any older RBA shown then.
+func oldestRequiredRBA(usage zos.LogUsage) (oldest zos.Position, values string, err error) {
+	if !usage.Known || !usage.Restart.Known() {
+		return oldest, "", errors.New("DISPLAY USAGE TYPE(DATASET) does not show the restart RBA (CSQI024I)")
+	}
+	candidates := []struct {
+		name    string
+		rba     zos.Position
+		printed bool
+	}{
+		{"restart", usage.Restart, true},
+		{"offline", usage.RestartOffline, usage.HasOffline},
+		{"pagesets", usage.PageSets.From, usage.PageSets.Printed},
+		{"unit", usage.Unit.From, usage.Unit.Printed},
+	}
+	var parts []string
+	for _, c := range candidates {
+		if c.printed && !c.rba.Known() {
+			return oldest, "", fmt.Errorf("DISPLAY USAGE TYPE(DATASET) shows an unreadable RBA (%s)", c.name)
+		}
+		if !c.rba.Known() || c.rba.Zero() {
+			continue
+		}
+		parts = append(parts, c.name+"="+c.rba.String())
+		if !oldest.Known() {
+			oldest = c.rba
+			continue
+		}
+		switch order, ok := c.rba.Compare(oldest); {
+		case !ok:
+			return oldest, "", fmt.Errorf("the RBAs %s and %s differ in width", oldest, c.rba)
+		case order < 0:
+			oldest = c.rba
+		}
+	}
+	if !oldest.Known() {
+		return oldest, "", errors.New("the restart RBA is zero")
+	}
+	return oldest, strings.Join(parts, " "), nil
+}
+
+// rewindToPageSetBackup moves p back to the member's newest page set backup. A
+// recovery set holds those copies and the structure backups taken after them, and
+// DISPLAY USAGE has advanced past both by the time the set is shipped.
+func (p *memberPosition) rewindToPageSetBackup(ctx context.Context, source platform.NoteSource, groupName string, group zos.Group) error {
+	recorded, err := source.Notes(ctx, p.member)
+	if err != nil {
+		return err
+	}
+	history := zos.Group{Observed: group.Observed, Notes: slices.Clone(group.Notes)}
+	for _, n := range recorded {
+		note := zos.Note{On: p.member, ID: strconv.FormatInt(n.ID, 10), Kind: n.Kind, At: n.At, Position: n.Position, Text: n.Text}
+		if note.Of(groupName) {
+			history.Notes = append(history.Notes, note)
+		}
+	}
+	backups, _ := history.PageSetNotes(p.member, 1)
+	if len(backups) == 0 {
+		source.Warn("no page set backup is noted: the recovery set gets the current positions, which retain too little log for older copies", "target", p.member)
+	}
+	for _, backup := range backups {
+		backupRBA, err := bsds.ParseRBA(backup.Position)
+		if err != nil {
+			return fmt.Errorf("no note recorded for %s: %s of %s has no RBA, so the log that its page set copies require is unknown", groupName, backup, p.member)
+		}
+		if current, _ := bsds.ParseRBA(p.rba); backupRBA.Wide().Before(current.Wide()) { // p.rba is always valid
+			p.rba, p.values = backupRBA.String(), p.values+" copied="+backupRBA.String()
+		}
+		if lrsn, err := backup.LRSN(); err == nil && lrsn.Before(p.lrsn) {
+			p.lrsn = lrsn
+		}
+	}
+	return nil
+}
