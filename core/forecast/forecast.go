@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// Least is how long a history must be. Below two days a wave of the day can't be
-// told from growth.
-const Least = 48 * time.Hour
+// MinSpan is the shortest usable history. With less than two days, a daily cycle cannot
+// be distinguished from growth.
+const MinSpan = 48 * time.Hour
 
-// fewest is how many values a history must have.
-const fewest = 8
+// minPoints is the smallest usable number of measurements.
+const minPoints = 8
 
 // Point is a measurement.
 type Point struct {
@@ -20,66 +20,64 @@ type Point struct {
 	Value float64
 }
 
-// Options bound a forecast. The zero value is a part of a hundred.
+// Options limits the predicted values. The zero value only excludes negative values.
 type Options struct {
-	Floor   float64 // no value is lower
-	Ceiling float64 // no value is higher; 0: there is none
+	Floor   float64 // minimum value
+	Ceiling float64 // maximum value; 0 means no maximum
 }
 
-// Step is a forecast of one moment. At least eight in ten times the value is expected
-// between Low and High.
+// Step is the prediction for one point in time. The value is expected to lie between Low
+// and High with a probability of at least 80%.
 type Step struct {
 	At                time.Time
 	Low, Middle, High float64
-	// Tried is on how many moments of the history the method was tried as far
-	// ahead as this. Zero: none was long enough, and the interval is that of the
-	// farthest one, grown with the time.
-	Tried int
+	// Trials is the number of backtests at this horizon. It is zero if the history was
+	// too short and the interval was extrapolated.
+	Tried/*rename:Tried:Trials*/ int
 }
 
-// Forecast is where a series goes from its last measurement on.
+// Forecast is the prediction of a series from its last measurement.
 type Forecast struct {
 	From   Point
-	Method string // in words for people
+	Method string // human-readable name
 	Steps  []Step
 }
 
-// TooLittleError says that a history is too short for any forecast.
-type TooLittleError struct {
+// ShortHistoryError reports a history that is too short for a forecast.
+type TooLittleError /*rename:TooLittleError:ShortHistoryError*/ struct {
 	Span   time.Duration
 	Points int
 }
 
-// Error says how much there is.
 func (e *TooLittleError) Error() string {
-	return fmt.Sprintf("too little history: %d values over %s, fewer than %d or less than %s", e.Points, e.Span.Round(time.Minute), fewest, Least)
+	return fmt.Sprintf("too little history: %d values over %s, fewer than %d or less than %s", e.Points, e.Span.Round(time.Minute), minPoints, MinSpan)
 }
 
-// Make forecasts a series so far ahead of its last measurement. The history may
-// be in any order and irregular: dense in the last days and a value a day before.
-// Values that are no numbers are left out, and of two at one moment the last holds.
-// Of a series that is measured less often than every six hours the steps are at the
-// hours at which it is, and may be fewer than were asked for. The error is a
-// [*TooLittleError].
-func Make(history []Point, ahead []time.Duration, options Options) (Forecast, error) {
+// Predict forecasts a series at the given horizons after its last measurement.
+//
+// The history may be unordered and irregular. NaN and infinite values are ignored, and
+// the last of several values with the same time is used. If measurements are more than
+// six hours apart, horizons are rounded to the measurement interval, which may merge
+// steps. The only error is a [*ShortHistoryError].
+func Make /*rename:Make:Predict*/ (history []Point, horizons []time.Duration, options Options) (Forecast, error) {
 	s := newSeries(history)
-	if len(s.at) < fewest || s.span() < Least.Hours() {
+	if len(s.at) < minPoints || s.span() < MinSpan.Hours() {
 		return Forecast{}, &TooLittleError{time.Duration(s.span() * float64(time.Hour)), len(s.at)}
 	}
-	ahead = s.measurable(ahead)
-	best := s.choose(ahead)
+	horizons = s.roundHorizons(horizons)
+	best := s.chooseMethod(horizons)
 	forecast := Forecast{From: Point{s.time(len(s.at) - 1), s.value[len(s.at)-1]}, Method: best.method.name}
-	for i, duration := range ahead {
+	for i, duration := range horizons {
 		predicted, _ := best.method.predict(s, len(s.at)-1, duration.Hours())
-		low, middle, high := best.bands[i].around(predicted)
+		low, middle, high := best.bands[i].interval(predicted)
 		forecast.Steps = append(forecast.Steps, Step{
-			At: forecast.From.At.Add(duration), Low: options.bound(low), Middle: options.bound(middle), High: options.bound(high), Tried: best.bands[i].tried,
+			At: forecast.From.At.Add(duration), Low: options.clamp(low), Middle: options.clamp(middle), High: options.clamp(high), Tried: best.bands[i].trials,
 		})
 	}
 	return forecast, nil
 }
 
-func (o Options) bound(value float64) float64 {
+func (o Options) clamp(value float64) float64 {
 	value = max(value, o.Floor)
 	if o.Ceiling > 0 {
 		value = min(value, o.Ceiling)
@@ -87,8 +85,8 @@ func (o Options) bound(value float64) float64 {
 	return value
 }
 
-// Reaches gives when the series may reach a limit, by the upper end of its
-// interval, and when it is expected to; zero where no step does.
+// Reaches returns the first times at which the interval's upper end and the expected
+// value reach limit. A time is zero if no step reaches it.
 func (f Forecast) Reaches(limit float64) (earliest, expected time.Time) {
 	for _, step := range f.Steps {
 		if earliest.IsZero() && step.High >= limit {
@@ -101,20 +99,20 @@ func (f Forecast) Reaches(limit float64) (earliest, expected time.Time) {
 	return earliest, expected
 }
 
-// series is a history in hours since its first measurement.
+// series is a history with times in hours since its first measurement.
 type series struct {
 	first     time.Time
 	at, value []float64
-	tolerance float64 // how near a measurement must be to stand for a moment
+	tolerance float64 // maximum distance in hours to a usable measurement
 
-	levels, growths map[int]float64 // what was calculated before, by measurement
+	levels, growths map[int]float64 // caches, by measurement index
 }
 
-// Times, in hours.
+// Durations in hours.
 const (
-	day    = 24  // the length of the wave
-	nearby = 1.5 // within which a measurement stands for a moment in any series
-	sparse = 6   // beyond which it does in none
+	day          = 24  // length of the cycle
+	minTolerance = 1.5 // minimum tolerance
+	maxTolerance = 6   // maximum tolerance; a series with larger gaps is sparse
 )
 
 func newSeries(history []Point) *series {
@@ -132,27 +130,27 @@ func newSeries(history []Point) *series {
 		}
 		s.at, s.value = append(s.at, at), append(s.value, p.Value)
 	}
-	s.tolerance = min(max(nearby, s.gap()), sparse)
+	s.tolerance = min(max(minTolerance, s.medianGap()), maxTolerance)
 	return s
 }
 
-// measurable moves distances to the nearest at which a sparse series is measured, each
-// once. Values of each night say nothing of noon, and no method can be tried for it.
-func (s *series) measurable(ahead []time.Duration) []time.Duration {
-	gap := min(s.gap(), day)
-	if gap <= sparse {
-		return ahead
+// roundHorizons rounds horizons to the measurement interval of a sparse series and
+// removes duplicates. Nightly values, for example, cannot be backtested for noon.
+func (s *series) roundHorizons(horizons []time.Duration) []time.Duration {
+	gap := min(s.medianGap(), day)
+	if gap <= maxTolerance {
+		return horizons
 	}
-	every := 24 * time.Hour / time.Duration(math.Round(day/gap))
-	moved := make([]time.Duration, len(ahead))
-	for i, distance := range ahead {
-		moved[i] = max(distance.Round(every), every)
+	interval := 24 * time.Hour / time.Duration(math.Round(day/gap))
+	rounded := make([]time.Duration, len(horizons))
+	for i, distance := range horizons {
+		rounded[i] = max(distance.Round(interval), interval)
 	}
-	return slices.Compact(moved)
+	return slices.Compact(rounded)
 }
 
-// gap is what is usual between two measurements of the last two days.
-func (s *series) gap() float64 {
+// medianGap returns the median interval between the measurements of the last two days.
+func (s *series) medianGap() float64 {
 	var gaps []float64
 	for i := len(s.at) - 1; i > 0 && s.at[i] > s.last()-2*day; i-- {
 		gaps = append(gaps, s.at[i]-s.at[i-1])
@@ -173,17 +171,17 @@ func (s *series) time(i int) time.Time {
 	return s.first.Add(time.Duration(s.at[i] * float64(time.Hour)))
 }
 
-// near gives the measurement that stands for a moment, between two of them what is
-// between their values; of those up to one.
-func (s *series) near(at float64, upTo int) (float64, bool) {
-	i, exact := slices.BinarySearch(s.at[:upTo+1], at)
+// valueAt returns the value at a time, interpolated from the measurements up to index
+// last. It reports false if none is within the tolerance.
+func (s *series) valueAt(at float64, last int) (float64, bool) {
+	i, exact := slices.BinarySearch(s.at[:last+1], at)
 	switch {
 	case exact:
 		return s.value[i], true
 	case i == 0:
 		return s.value[0], s.at[0]-at <= s.tolerance
-	case i > upTo:
-		return s.value[upTo], at-s.at[upTo] <= s.tolerance
+	case i > last:
+		return s.value[last], at-s.at[last] <= s.tolerance
 	}
 	before, after := at-s.at[i-1], s.at[i]-at
 	if before+after <= 2*s.tolerance {
@@ -195,10 +193,10 @@ func (s *series) near(at float64, upTo int) (float64, bool) {
 	return s.value[i], after <= s.tolerance
 }
 
-// within gives the measurements of the last hours up to one.
-func (s *series) within(hours float64, upTo int) (at, value []float64) {
-	from, _ := slices.BinarySearch(s.at[:upTo+1], s.at[upTo]-hours)
-	return s.at[from : upTo+1], s.value[from : upTo+1]
+// window returns the measurements in the given hours that end at index last.
+func (s *series) window(hours float64, last int) (at, value []float64) {
+	from, _ := slices.BinarySearch(s.at[:last+1], s.at[last]-hours)
+	return s.at[from : last+1], s.value[from : last+1]
 }
 
 func median(values []float64) float64 {

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/forecast"
 )
 
-func TestTooLittle(t *testing.T) {
+func TestShortHistory(t *testing.T) {
 	day := func(h int) float64 { return float64(h) }
 	cases := []struct {
 		name    string
@@ -26,13 +26,13 @@ func TestTooLittle(t *testing.T) {
 		{"two days", points(series(49, day)), true},
 		{"seven values in a week", daily(7), false},
 		{"eight values in eight days", daily(8), true},
-		{"values that are none", append(points([]float64{1, 2}), forecast.Point{At: start.AddDate(0, 0, 9), Value: math.NaN()}), false},
+		{"NaN is ignored", append(points([]float64{1, 2}), forecast.Point{At: start.AddDate(0, 0, 9), Value: math.NaN()}), false},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := forecast.Make(c.history, ahead, forecast.Options{})
-			var little *forecast.TooLittleError
-			if c.enough != (err == nil) || err != nil && !errors.As(err, &little) {
+			_, err := forecast.Make(c.history, horizons, forecast.Options{})
+			var short *forecast.TooLittleError
+			if c.enough != (err == nil) || err != nil && !errors.As(err, &short) {
 				t.Errorf("got %v", err)
 			}
 		})
@@ -47,27 +47,26 @@ func daily(days int) []forecast.Point {
 	return all
 }
 
-// What can be foretold exactly is.
-func TestExact(t *testing.T) {
+func TestNoiseFreeSeriesIsPredictedExactly(t *testing.T) {
 	cases := []struct {
 		name, method string
 		value        func(h int) float64
 	}{
 		{"constant", "last value", func(int) float64 { return 42 }},
-		{"growth", "growth from day to day", func(h int) float64 { return 10 + float64(h)/24 }},
-		{"wave", "daily wave", func(h int) float64 { return 40 + 20*math.Sin(2*math.Pi*float64(h)/24) }},
-		{"wave with growth", "daily wave with growth", func(h int) float64 { return 40 + float64(h)/24 + 20*math.Sin(2*math.Pi*float64(h)/24) }},
+		{"growth", "daily growth", func(h int) float64 { return 10 + float64(h)/24 }},
+		{"wave", "daily cycle", func(h int) float64 { return 40 + 20*math.Sin(2*math.Pi*float64(h)/24) }},
+		{"wave with growth", "daily cycle with growth", func(h int) float64 { return 40 + float64(h)/24 + 20*math.Sin(2*math.Pi*float64(h)/24) }},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			f, err := forecast.Make(points(series(14*24, c.value)), ahead, forecast.Options{Ceiling: 100})
+			f, err := forecast.Make(points(series(14*24, c.value)), horizons, forecast.Options{Ceiling: 100})
 			if err != nil || f.Method != c.method {
 				t.Fatalf("method %q, %v, want %q", f.Method, err, c.method)
 			}
 			for k, step := range f.Steps {
-				want := c.value(14*24 - 1 + int(ahead[k].Hours()))
-				if math.Abs(step.Middle-want) > 0.01 || step.High-step.Low > 0.1 || !step.At.Equal(f.From.At.Add(ahead[k])) {
-					t.Errorf("%s ahead: %+v, want %.3f", ahead[k], step, want)
+				want := c.value(14*24 - 1 + int(horizons[k].Hours()))
+				if math.Abs(step.Middle-want) > 0.01 || step.High-step.Low > 0.1 || !step.At.Equal(f.From.At.Add(horizons[k])) {
+					t.Errorf("%s ahead: %+v, want %.3f", horizons[k], step, want)
 				}
 			}
 		})
@@ -89,8 +88,8 @@ func TestReaches(t *testing.T) {
 	}
 }
 
-// Any history gives ends in order, within the bounds, and the same forecast in
-// whatever order it comes.
+// For any history, intervals are ordered and within the limits, and the order of the
+// input does not matter.
 func TestAnyHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var history []forecast.Point
@@ -117,11 +116,11 @@ func TestAnyHistory(t *testing.T) {
 	})
 }
 
-// A series of 90 days as histories keep it: a group may have two thousand of them.
-func BenchmarkMake(b *testing.B) {
-	history := thinned(points(processes[4].make(rand.New(rand.NewPCG(1, 2)), 90*24)))
+// A queue-sharing group may have 2,000 such downsampled 90-day series.
+func BenchmarkPredict(b *testing.B) {
+	history := downsample(points(generators[4].generate(rand.New(rand.NewPCG(1, 2)), 90*24)))
 	for b.Loop() {
-		if _, err := forecast.Make(history, ahead, forecast.Options{Ceiling: 100}); err != nil {
+		if _, err := forecast.Make(history, horizons, forecast.Options{Ceiling: 100}); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -8,30 +8,29 @@ import (
 	"github.com/mqhk/mqhk/core/forecast"
 )
 
-// process makes a series that nobody has seen: how full a data set is, in per
-// cent, once an hour.
-type process struct {
-	name string
-	make func(r *rand.Rand, hours int) []float64
+// generator produces a random hourly series of data set usage in percent.
+type generator struct {
+	name     string
+	generate func(r *rand.Rand, hours int) []float64
 }
 
-var processes = []process{
+var generators = []generator{
 	{"growth", func(r *rand.Rand, hours int) []float64 {
 		rate, noise := between(r, 0.01, 0.06), between(r, 0.1, 0.8)
 		return series(hours, func(h int) float64 { return 10 + rate*float64(h) + noise*r.NormFloat64() })
 	}},
 	{"wave", func(r *rand.Rand, hours int) []float64 {
-		wave := waves(r, 10, 30)
+		wave := dailyCycle(r, 10, 30)
 		return series(hours, func(h int) float64 { return 40 + wave(h) })
 	}},
 	{"burst", func(r *rand.Rand, hours int) []float64 { return bursts(r, hours, 8) }},
 	{"drain", drains},
 	{"growth and wave", func(r *rand.Rand, hours int) []float64 {
-		rate, wave := between(r, 0.01, 0.05), waves(r, 5, 15)
+		rate, wave := between(r, 0.01, 0.05), dailyCycle(r, 5, 15)
 		return series(hours, func(h int) float64 { return 25 + rate*float64(h) + wave(h) })
 	}},
 	{"wave and bursts", func(r *rand.Rand, hours int) []float64 {
-		wave, burst := waves(r, 5, 15), bursts(r, hours, 0)
+		wave, burst := dailyCycle(r, 5, 15), bursts(r, hours, 0)
 		return series(hours, func(h int) float64 { return 30 + wave(h) + burst[h] })
 	}},
 	{"level shifts", func(r *rand.Rand, hours int) []float64 {
@@ -62,8 +61,8 @@ func series(hours int, value func(h int) float64) []float64 {
 	return values
 }
 
-// waves is a day's business: a wave whose height differs from day to day.
-func waves(r *rand.Rand, low, high float64) func(h int) float64 {
+// dailyCycle returns a daily cycle whose amplitude varies from day to day.
+func dailyCycle(r *rand.Rand, low, high float64) func(h int) float64 {
 	height, phase, noise := between(r, low, high), between(r, 0, 24), between(r, 0.3, 1.5)
 	today := 1.0
 	return func(h int) float64 {
@@ -74,12 +73,12 @@ func waves(r *rand.Rand, low, high float64) func(h int) float64 {
 	}
 }
 
-// bursts come by chance, about twice in three days, and are worked off.
+// bursts adds about two random bursts per three days, which decay exponentially.
 func bursts(r *rand.Rand, hours int, base float64) []float64 {
-	noise, keeps := between(r, 0.2, 0.8), between(r, 0.6, 0.9)
+	noise, decay := between(r, 0.2, 0.8), between(r, 0.6, 0.9)
 	above := 0.0
 	return series(hours, func(int) float64 {
-		above *= keeps
+		above *= decay
 		if r.Float64() < 1.0/36 {
 			above += between(r, 10, 50)
 		}
@@ -87,7 +86,7 @@ func bursts(r *rand.Rand, hours int, base float64) []float64 {
 	})
 }
 
-// drains are backlogs that are filled in an hour and drain evenly for days.
+// drains generates backlogs that fill within an hour and drain steadily for days.
 func drains(r *rand.Rand, hours int) []float64 {
 	rate, noise := between(r, 0.4, 1.2), between(r, 0.1, 0.5)
 	level := between(r, 40, 80)
@@ -110,11 +109,10 @@ func points(values []float64) []forecast.Point {
 	return all
 }
 
-// thinned is what a history keeps (agent/ledger): all of the last two days, of each day
-// before that the one at noon.
-func thinned(all []forecast.Point) []forecast.Point {
+// downsample keeps the last two days and one value per earlier day, as the ledger does.
+func downsample(all []forecast.Point) []forecast.Point {
 	var kept []forecast.Point
-	recent := all[len(all)-1].At.Add(-forecast.Least)
+	recent := all[len(all)-1].At.Add(-forecast.MinSpan)
 	for i, p := range all {
 		if !p.At.Before(recent) || i%24 == 12 {
 			kept = append(kept, p)

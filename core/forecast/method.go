@@ -2,80 +2,77 @@ package forecast
 
 import "math"
 
-// method is a way to tell a value so many hours ahead of a measurement, from
-// those up to it. False when they are not enough for it.
+// method predicts the value horizon hours after the measurement at index last, using no
+// later measurement. It reports false if it has too little data.
 type method struct {
 	name    string
-	predict func(s *series, upTo int, ahead float64) (float64, bool)
+	predict func(s *series, last int, horizon float64) (float64, bool)
 }
 
-// methods are those that compete, the plainest first: of two that are as good the
-// plainer is taken.
+// methods is ordered by complexity; in a tie the simpler method wins.
 var methods = []method{
-	{"last value", func(s *series, upTo int, _ float64) (float64, bool) { return s.value[upTo], true }},
-	{"usual level", usual},
-	{"growth from day to day", growing},
-	{"daily wave", waving},
-	{"daily wave with growth", wavingAndGrowing},
-	{"trend of the last hours", trending},
+	{"last value", func(s *series, last int, _ float64) (float64, bool) { return s.value[last], true }},
+	{"median level", predictMedian},
+	{"daily growth", predictGrowth},
+	{"daily cycle", predictCycle},
+	{"daily cycle with growth", predictCycleWithGrowth},
+	{"recent trend", predictTrend},
 }
 
-// usual is the median of the last two days: where a burst comes from and returns
-// to.
-func usual(s *series, upTo int, _ float64) (float64, bool) {
-	level, ok := s.levels[upTo]
+// predictMedian predicts the median of the last two days, the level to which a burst
+// returns.
+func predictMedian(s *series, last int, _ float64) (float64, bool) {
+	level, ok := s.levels[last]
 	if !ok {
-		_, values := s.within(2*day, upTo)
+		_, values := s.window(2*day, last)
 		level = median(values)
-		s.levels[upTo] = level
+		s.levels[last] = level
 	}
-	return level, s.at[upTo] >= day
+	return level, s.at[last] >= day
 }
 
-// growth gives how much the series grows a day: the median of the differences
-// between the values of the last days and those a day before. A wave is in both
-// and falls out; a burst is in few.
-func (s *series) growth(upTo int) (float64, bool) {
-	if a, ok := s.growths[upTo]; ok {
-		return a, !math.IsNaN(a)
+// dailyGrowth returns the median difference between recent values and those a day
+// earlier. A daily cycle cancels out, and the median ignores bursts.
+func (s *series) dailyGrowth(last int) (float64, bool) {
+	if growth, ok := s.growths[last]; ok {
+		return growth, !math.IsNaN(growth)
 	}
-	differences := s.differences(2*day, upTo)
-	if len(differences) < 6 { // thinned: a value a day
-		differences = s.differences(7*day, upTo)
+	differences := s.dailyDifferences(2*day, last)
+	if len(differences) < 6 { // downsampled to one value per day
+		differences = s.dailyDifferences(7*day, last)
 	}
-	a := math.NaN() // too few
+	growth := math.NaN() // too few
 	if len(differences) >= 3 {
-		a = median(differences)
+		growth = median(differences)
 	}
-	s.growths[upTo] = a
-	return a, !math.IsNaN(a)
+	s.growths[last] = growth
+	return growth, !math.IsNaN(growth)
 }
 
-// differences gives what the values of the last hours are more than those a day
-// before.
-func (s *series) differences(hours float64, upTo int) []float64 {
-	at, values := s.within(hours, upTo)
+// dailyDifferences returns the change over one day for the values in the given hours.
+func (s *series) dailyDifferences(hours float64, last int) []float64 {
+	at, values := s.window(hours, last)
 	var differences []float64
 	step := max(1, len(at)/24)
 	for i := len(at) - 1; i >= 0; i -= step {
-		if before, ok := s.near(at[i]-day, upTo); ok {
+		if before, ok := s.valueAt(at[i]-day, last); ok {
 			differences = append(differences, values[i]-before)
 		}
 	}
 	return differences
 }
 
-func growing(s *series, upTo int, ahead float64) (float64, bool) {
-	a, ok := s.growth(upTo)
-	return s.value[upTo] + a*ahead/day, ok
+func predictGrowth(s *series, last int, horizon float64) (float64, bool) {
+	growth, ok := s.dailyGrowth(last)
+	return s.value[last] + growth*horizon/day, ok
 }
 
-// waving is the value of the same time of the day, the median of up to five days.
-func waving(s *series, upTo int, ahead float64) (float64, bool) {
-	at := s.at[upTo] + ahead - day*math.Ceil(ahead/day)
+// predictCycle predicts the median at the same time of day over up to five days.
+func predictCycle(s *series, last int, horizon float64) (float64, bool) {
+	at := s.at[last] + horizon - day*math.Ceil(horizon/day)
 	var values []float64
 	for range 5 {
-		if value, ok := s.near(at, upTo); ok {
+		if value, ok := s.valueAt(at, last); ok {
 			values = append(values, value)
 		}
 		at -= day
@@ -83,29 +80,30 @@ func waving(s *series, upTo int, ahead float64) (float64, bool) {
 	return median(values), len(values) > 0
 }
 
-// wavingAndGrowing is the value of the same time of the last day, and what the
-// series grows until then.
-func wavingAndGrowing(s *series, upTo int, ahead float64) (float64, bool) {
-	days := math.Ceil(ahead / day)
-	value, ok := s.near(s.at[upTo]+ahead-day*days, upTo)
-	a, grows := s.growth(upTo)
-	return value + a*days, ok && grows
+// predictCycleWithGrowth predicts the latest value at the same time of day plus the daily
+// growth.
+func predictCycleWithGrowth(s *series, last int, horizon float64) (float64, bool) {
+	days := math.Ceil(horizon / day)
+	value, ok := s.valueAt(s.at[last]+horizon-day*days, last)
+	growth, hasGrowth := s.dailyGrowth(last)
+	return value + growth*days, ok && hasGrowth
 }
 
-// trending goes on as the last six hours went: how a backlog drains.
-func trending(s *series, upTo int, ahead float64) (float64, bool) {
-	at, values := s.within(6, upTo)
+// predictTrend extends the least-squares slope of the last six hours, which suits a
+// draining backlog.
+func predictTrend(s *series, last int, horizon float64) (float64, bool) {
+	at, values := s.window(6, last)
 	if len(at) < 3 {
 		return 0, false
 	}
-	var meanAt, mean, above, below float64
+	var meanAt, mean, covariance, variance float64
 	for i := range at {
 		meanAt += at[i] / float64(len(at))
 		mean += values[i] / float64(len(at))
 	}
 	for i := range at {
-		above += (at[i] - meanAt) * (values[i] - mean)
-		below += (at[i] - meanAt) * (at[i] - meanAt)
+		covariance += (at[i] - meanAt) * (values[i] - mean)
+		variance += (at[i] - meanAt) * (at[i] - meanAt)
 	}
-	return values[len(values)-1] + above/below*ahead, true
+	return values[len(values)-1] + covariance/variance*horizon, true
 }

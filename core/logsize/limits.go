@@ -7,36 +7,35 @@ import (
 	"strings"
 )
 
-// Page is the unit of LogFilePages, in bytes.
-const Page = 4096
+// PageSize is the unit of LogFilePages, in bytes.
+const Page = /*rename:Page:PageSize*/ 4096
 
-// ErrLimits is what is wrong with counts or sizes that a release does not
-// allow.
-var ErrLimits = errors.New("the release does not allow it")
+// ErrLimits reports a file count or size outside the limits of the MQ release.
+var ErrLimits = errors.New("not allowed in this MQ release")
 
-// Limits are what a release allows a log to be, and what it takes where nobody
-// says anything (reference, Multiplatforms 1.2).
+// Limits are the log limits and defaults of an MQ release.
 type Limits struct {
-	MinPrimary, MaxPrimary     int
-	MinSecondary, MaxSecondary int
-	MinSum, MaxSum             int  // of primary and secondary files
-	SumOfLinear                bool // MaxSum holds for linear logs too
-	MinPages, MaxPages         int
-	Primary, Secondary, Pages  int // defaults
+	MinPrimary, MaxPrimary                                    int
+	MinSecondary, MaxSecondary                                int
+	MinSum, MaxSum                                            int // of primary and secondary files
+	SumOfLinear/*rename:SumOfLinear:SumAppliesToLinear*/ bool // MaxSum also applies to linear logs
+	MinPages, MaxPages                                        int
+	Primary, Secondary, Pages                                 int // defaults
 }
 
-// LimitsOf gives the limits of a release, "9.4.0" or "5.3", on Windows or not.
-// What can't be read as a release counts as the newest.
+// LimitsOf returns the limits of a release such as "9.4.0" or "5.3". An invalid release
+// is treated as the newest.
 //
-// To 6.0 circular logs have at most 63 files and linear ones any number. The
-// least and, to 6.0, the greatest LogFilePages are from memory.
+// Up to 6.0, circular logs have at most 63 files and linear logs have no limit. The
+// minimum LogFilePages, and the maximum up to 6.0, were not checked against IBM's
+// documentation.
 func LimitsOf(release string, windows bool) Limits {
 	l := Limits{MinPrimary: 2, MinSecondary: 1, MinSum: 3, Primary: 3, Secondary: 2, MinPages: 64}
 	if windows {
 		l.MinPages = 32
 	}
 	switch {
-	case major(release) < 7:
+	case majorVersion(release) < 7:
 		l.MaxPrimary, l.MaxSecondary, l.MaxSum = 62, 61, 63
 		l.MaxPages, l.Pages = 16384, 1024
 		if windows {
@@ -52,8 +51,8 @@ func LimitsOf(release string, windows bool) Limits {
 	return l
 }
 
-// major gives the first number of a release.
-func major(release string) int {
+// majorVersion returns the first number of a release, or 9 if it is invalid.
+func majorVersion(release string) int {
 	first, _, _ := strings.Cut(strings.TrimSpace(release), ".")
 	n, err := strconv.Atoi(first)
 	if err != nil {
@@ -62,13 +61,13 @@ func major(release string) int {
 	return n
 }
 
-// Check says what a release does not allow: an error that wraps [ErrLimits].
+// Check returns an error wrapping [ErrLimits] if the settings are outside the limits.
 func (l Limits) Check(linear bool, primary, secondary, pages int) error {
-	if err := within("LogFilePages", pages, l.MinPages, l.MaxPages); err != nil {
+	if err := checkRange("LogFilePages", pages, l.MinPages, l.MaxPages); err != nil {
 		return err
 	}
 	sum := primary + secondary
-	if linear && !l.SumOfLinear { // "a linear log is not limited" (chapter 7.1.4, note 4)
+	if linear && !l.SumOfLinear {
 		switch {
 		case primary < l.MinPrimary:
 			return fmt.Errorf("%w: LogPrimaryFiles %d is less than %d", ErrLimits, primary, l.MinPrimary)
@@ -78,14 +77,14 @@ func (l Limits) Check(linear bool, primary, secondary, pages int) error {
 		return nil
 	}
 	return errors.Join(
-		within("LogPrimaryFiles", primary, l.MinPrimary, l.MaxPrimary),
-		within("LogSecondaryFiles", secondary, l.MinSecondary, l.MaxSecondary),
-		within("LogPrimaryFiles + LogSecondaryFiles", sum, l.MinSum, l.MaxSum))
+		checkRange("LogPrimaryFiles", primary, l.MinPrimary, l.MaxPrimary),
+		checkRange("LogSecondaryFiles", secondary, l.MinSecondary, l.MaxSecondary),
+		checkRange("LogPrimaryFiles + LogSecondaryFiles", sum, l.MinSum, l.MaxSum))
 }
 
-func within(what string, n, least, most int) error {
-	if n < least || n > most {
-		return fmt.Errorf("%w: %s %d is not in %d..%d", ErrLimits, what, n, least, most)
+func checkRange(name string, n, low, high int) error {
+	if n < low || n > high {
+		return fmt.Errorf("%w: %s %d is not in %d..%d", ErrLimits, name, n, low, high)
 	}
 	return nil
 }

@@ -7,51 +7,47 @@ import (
 	"time"
 )
 
-// ErrLoad is what is wrong with a load.
-var ErrLoad = errors.New("the load can't be")
+// ErrLoad reports an invalid [Load].
+var ErrLoad = errors.New("invalid workload")
 
-// Load is what the log of a queue manager has to bear. Rates are those of an
-// ordinary busy hour; only persistent messages count.
+// Load describes a queue manager's persistent message workload during a typical busy
+// hour.
 type Load struct {
-	Puts, Gets float64 // messages a second
-	Units      float64 // units of work that are committed a second; 0: every put and get is one
-	Backouts   float64 // units of work that are backed out a second
-	Length     int64   // of a message in bytes, on average
-	Burst      float64 // how much more the highest rate is than the ordinary one; 0: once
-	// Longest is how long the longest unit of work lasts.
+	Puts, Gets float64 // messages per second
+	Units      float64 // commits per second; 0 means one per put and get
+	Backouts   float64 // backouts per second
+	Length     int64   // average message length in bytes
+	Burst      float64 // ratio of the peak rate to the typical rate; 0 means 1
+	// Longest is the duration of the longest unit of work.
 	Longest time.Duration
-	// Active is how many units of work there are at a time; 0: those of a
-	// second, and the longest.
+	// Active is the number of concurrent units of work. Zero means one second's worth
+	// plus one.
 	Active int64
-	// Checkpoint is the time between two checkpoints. Zero: the queue manager's
-	// own (reference, Multiplatforms 4.1 item 76).
+	// Checkpoint is the checkpoint interval. Zero means the queue manager's default.
 	Checkpoint time.Duration
 
-	// Of a linear log: how many messages are on the queues when images of them
-	// are taken, how often that is (0: never), and how long extents are kept
-	// that only an older image needs.
-	Depth  int64
-	Images time.Duration
-	Keep   time.Duration
+	// These fields apply only to linear logs.
+	Depth  int64         // queued messages when media images are recorded
+	Images time.Duration // interval between media images; 0 means never
+	Keep   time.Duration // how long extents are kept after a newer image replaces them
 
 	Linear  bool
-	Release string // "9.4.0"; empty: the newest
+	Release string // such as "9.4.0"; empty means the newest
 	Windows bool
-	// Limits of the release; the zero value: those that Release and Windows
-	// say.
+	// Limits, if set, overrides the limits implied by Release and Windows.
 	Limits Limits
 }
 
-// When a queue manager takes a checkpoint by itself: behind so many persistent
-// puts and gets, and after this time (reference, Multiplatforms 4.1 item 76).
+// A queue manager takes a checkpoint after this many persistent puts and gets, or after
+// this time.
 const (
 	CheckpointOperations = 10_000
 	CheckpointTime       = 30 * time.Minute
 )
 
-// normal fills in what was left out.
-func (l Load) normal() (Load, error) {
-	if err := l.check(); err != nil {
+// withDefaults validates l and fills in its defaults.
+func (l Load) withDefaults() (Load, error) {
+	if err := l.validate(); err != nil {
 		return l, err
 	}
 	if l.Limits == (Limits{}) {
@@ -75,29 +71,29 @@ func (l Load) normal() (Load, error) {
 	return l, nil
 }
 
-// most keeps every product of a load within what can be counted.
-const most = 1e9
+// maxInput bounds the inputs so that their products do not overflow.
+const maxInput = 1e9
 
-func (l Load) check() error {
-	for what, rate := range map[string]float64{"puts": l.Puts, "gets": l.Gets, "units of work": l.Units, "backouts": l.Backouts} {
-		if !(rate >= 0 && rate <= most) {
-			return fmt.Errorf("%w: %v %s a second", ErrLoad, rate, what)
+func (l Load) validate() error {
+	for name, rate := range map[string]float64{"puts": l.Puts, "gets": l.Gets, "units of work": l.Units, "backouts": l.Backouts} {
+		if !(rate >= 0 && rate <= maxInput) {
+			return fmt.Errorf("%w: %v %s per second", ErrLoad, rate, name)
 		}
 	}
-	for what, d := range map[string]time.Duration{
+	for name, d := range map[string]time.Duration{
 		"longest unit of work": l.Longest, "time between checkpoints": l.Checkpoint, "time between images": l.Images, "time to keep extents": l.Keep,
 	} {
 		if d < 0 || d > 100*365*24*time.Hour {
-			return fmt.Errorf("%w: the %s is %s", ErrLoad, what, d)
+			return fmt.Errorf("%w: the %s is %s", ErrLoad, name, d)
 		}
 	}
 	switch {
 	case l.Puts+l.Gets == 0:
-		return fmt.Errorf("%w: nothing is put or got", ErrLoad)
-	case l.Length < 0 || l.Length > most || l.Depth < 0 || l.Depth > most || l.Active < 0 || l.Active > most:
-		return fmt.Errorf("%w: a length, a depth or a number of units of work is not in 0..%d", ErrLoad, int64(most))
-	case l.Burst != 0 && !(l.Burst >= 1 && l.Burst <= most):
-		return fmt.Errorf("%w: the highest rate is %v times the ordinary one", ErrLoad, l.Burst)
+		return fmt.Errorf("%w: the put and get rates are both zero", ErrLoad)
+	case l.Length < 0 || l.Length > maxInput || l.Depth < 0 || l.Depth > maxInput || l.Active < 0 || l.Active > maxInput:
+		return fmt.Errorf("%w: the message length, queue depth and number of units of work must be in 0..%d", ErrLoad, int64(maxInput))
+	case l.Burst != 0 && !(l.Burst >= 1 && l.Burst <= maxInput):
+		return fmt.Errorf("%w: the peak rate is %v times the typical rate", ErrLoad, l.Burst)
 	}
 	return nil
 }

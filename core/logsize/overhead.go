@@ -1,53 +1,52 @@
 package logsize
 
-// Overhead is what operations take of the log in bytes (chapter 7.1.4,
-// "Calculating the size of the log"; reference, Multiplatforms 4.4). All of it
-// is approximate there.
+// Overhead is the approximate log space that each operation uses, in bytes, from IBM's
+// topic "Calculating the size of the log".
 type Overhead struct {
-	Put          int64 // and the length of the message
-	PutSegment   int64 // of a message that is longer than Segment: for each segment
+	Put          int64 // plus the message length
+	PutSegment   int64 // per segment, if the message is longer than Segment
 	Segment      int64
 	Get          int64
 	Commit       int64
 	Backout      int64
-	BackoutEach  int64 // for each put and get that is undone
-	Image        int64 // and what is on the queue
-	ImageSegment int64 // for each ImagePart of it
+	BackoutEach  int64 // per put or get backed out
+	Image        int64 // plus the queue's content
+	ImageSegment int64 // per ImagePart bytes of content
 	ImagePart    int64
 	Checkpoint   int64
-	ActiveUnit   int64 // in a checkpoint, for each unit of work
+	ActiveUnit   int64 // per active unit of work in a checkpoint
 }
 
-// OverheadOf gives the table for a release. To 8.0 long messages are cut in
-// pieces of 15,700 bytes; the 261,844 of later releases are from memory.
+// OverheadOf returns the overheads of a release. Up to 8.0, long messages are split into
+// segments of 15,700 bytes. The later value of 261,844 was not checked against IBM's
+// documentation.
 func OverheadOf(release string) Overhead {
 	o := Overhead{
 		Put: 750, PutSegment: 300, Segment: 15_700, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12,
 		Image: 800, ImageSegment: 300, ImagePart: 260_000, Checkpoint: 750, ActiveUnit: 200,
 	}
-	if major(release) >= 9 {
+	if majorVersion(release) >= 9 {
 		o.Segment = 261_844
 	}
 	return o
 }
 
-// PutOf gives what a persistent message of a length takes.
-func (o Overhead) PutOf(length int64) int64 {
+// PutBytes returns the log space used by a persistent message of the given length.
+func (o Overhead) PutBytes(length int64) int64 {
 	bytes := o.Put + length
 	if length > o.Segment {
-		bytes += o.PutSegment * pieces(length, o.Segment)
+		bytes += o.PutSegment * ceilDiv(length, o.Segment)
 	}
 	return bytes
 }
 
-// ImageOf gives what an image takes, of a queue with so many bytes on it.
-func (o Overhead) ImageOf(bytes int64) int64 {
-	return o.Image + bytes + o.ImageSegment*pieces(bytes, o.ImagePart)
+// ImageBytes returns the log space used by a media image of a queue of the given size.
+func (o Overhead) ImageBytes(bytes int64) int64 {
+	return o.Image + bytes + o.ImageSegment*ceilDiv(bytes, o.ImagePart)
 }
 
-// CheckpointOf gives what a checkpoint takes with so many units of work.
-func (o Overhead) CheckpointOf(units int64) int64 { return o.Checkpoint + o.ActiveUnit*units }
+// CheckpointBytes returns the log space used by a checkpoint with the given number of
+// active units of work.
+func (o Overhead) CheckpointBytes(units int64) int64 { return o.Checkpoint + o.ActiveUnit*units }
 
-// pieces is how many pieces of a length there are, the last of which may be
-// shorter.
-func pieces(bytes, length int64) int64 { return (bytes + length - 1) / length }
+func ceilDiv(bytes, length int64) int64 { return (bytes + length - 1) / length }

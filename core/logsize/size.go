@@ -1,3 +1,6 @@
+// Package logsize calculates LogFilePages, LogPrimaryFiles and LogSecondaryFiles for a
+// Multiplatforms queue manager from a description of its workload. It follows IBM's topic
+// "Calculating the size of the log".
 package logsize
 
 import (
@@ -5,31 +8,33 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// ErrTooLarge says that no log that the release allows bears the load.
+// ErrTooLarge reports a workload that exceeds the largest log of the MQ release.
 var ErrTooLarge = errors.New("no log of this release is large enough")
 
-// Size is what a load needs.
+// Size is the log configuration that a workload requires.
 type Size struct {
 	FilePages, Primary, Secondary int
 
-	Average    int64         // bytes of the log a second
-	Peak       int64         // the same at the highest rate
-	Checkpoint time.Duration // between two of them, at the highest rate
-	Span       int64         // bytes that a restart may need
-	Need       int64         // bytes that all files together must have
-	PerDay     float64       // extents begun in a day at the ordinary rate
-	// Files are how many there will be in active/, and FileSystem their bytes.
-	// Of a linear log both are with what media recovery needs.
+	Average    int64         // log bytes per second at the typical rate
+	Peak       int64         // log bytes per second at the peak rate
+	Checkpoint time.Duration // checkpoint interval at the peak rate
+	Span       int64         // log bytes that a restart may read
+	Need       int64         // required total size of the active log in bytes
+	PerDay     float64       // new extents per day at the typical rate
+	// Files is the number of files in active/, and FileSystem their total size in bytes.
+	// For a linear log, both include the extents needed for media recovery.
 	Files      int64
 	FileSystem int64
 
-	// Steps are how it came about, in order.
+	// Steps explains the calculation.
 	Steps []Step
 }
 
-// Step is one formula with its numbers, and the rule that it is from.
+// Step is one formula of the calculation, with its inputs and its source.
 type Step struct {
 	What    string `json:"what"`
 	Formula string `json:"formula"`
@@ -38,159 +43,154 @@ type Step struct {
 	Rule    string `json:"rule"`
 }
 
-// few is how many primary files there are at most while larger ones would do:
-// "a small number of large files rather than a large number of small ones"
-// (chapter 7.1.4, note 3).
-const few = 8
+// preferredMaxPrimary is the most primary files used before the file size is increased.
+// IBM recommends a few large files rather than many small ones.
+const preferredMaxPrimary = 8
 
-// Of says how large the log has to be for a load. The errors wrap [ErrLoad]
-// and [ErrTooLarge].
-func Of(load Load) (Size, error) {
-	l, err := load.normal()
+// Calculate returns the log size for a workload. Errors wrap [ErrLoad] or [ErrTooLarge].
+func Of /*rename:Of:Calculate*/ (load Load) (Size, error) {
+	l, err := load.withDefaults()
 	if err != nil {
 		return Size{}, err
 	}
-	c := &calculation{load: l, over: OverheadOf(l.Release)}
-	c.rates()
-	c.span()
-	if err := c.files(); err != nil {
+	c := &calculation{load: l, overhead: OverheadOf(l.Release)}
+	c.computeRates()
+	c.computeSpan()
+	if err := c.chooseFiles(); err != nil {
 		return c.size, err
 	}
-	c.space()
+	c.computeSpace()
 	return c.size, nil
 }
 
-// calculation goes from the load to the files.
 type calculation struct {
-	load  Load
-	over  Overhead
-	size  Size
-	image int64 // bytes of all images once
-	// flow is what messages and units of work take a second, without images.
-	flow float64
+	load       Load
+	overhead   Overhead
+	size       Size
+	imageBytes int64 // bytes of one image of all queues
+	// messageRate is the log bytes per second for messages and units of work.
+	messageRate float64
 }
 
-func (c *calculation) step(what, formula, rule, result, numbers string, args ...any) {
-	c.size.Steps = append(c.size.Steps, Step{what, formula, fmt.Sprintf(numbers, args...), result, rule})
+func (c *calculation) addStep(name, formula, rule, result, numbers string, args ...any) {
+	c.size.Steps = append(c.size.Steps, Step{name, formula, fmt.Sprintf(numbers, args...), result, rule})
 }
 
 const (
-	ruleTable      = `IBM's table of log overheads, "Calculating the size of the log"`
-	ruleCheckpoint = "a checkpoint every 10,000 persistent puts and gets, or every 30 minutes"
-	rulePeak       = "the log must bear the highest rate"
-	ruleMark       = "a restart begins at the last checkpoint, or at the oldest unit of work that was active then"
-	ruleActive     = `IBM's "Calculating the size of the active log": 2 x (N + 1) x B`
-	ruleImages     = ruleActive + ", which leaves images out: they are added, since they take room in the log too"
-	ruleFew        = `few large files rather than many small ones, "Calculating the size of the log"`
-	ruleMore       = "more primary than secondary files, or secondary ones are made before the checkpoint"
-	ruleMedia      = "media recovery needs every extent from the image on, whatever the counts are"
-	ruleFile       = "the length of an extent's file: two pages more"
+	ruleTable       = `IBM's table of log overheads, "Calculating the size of the log"`
+	ruleCheckpoint  = "a checkpoint every 10,000 persistent puts and gets, or every 30 minutes"
+	rulePeak        = "the log must sustain the peak rate"
+	ruleRestart     = "a restart begins at the last checkpoint, or at the oldest unit of work that was active then"
+	ruleActive      = `IBM's "Calculating the size of the active log": 2 x (N + 1) x B`
+	ruleImages      = ruleActive + ", plus media images, which the formula omits"
+	ruleLargeFiles  = `few large files rather than many small ones, "Calculating the size of the log"`
+	ruleMorePrimary = "use more primary than secondary files, or secondary files are allocated before the checkpoint"
+	ruleMedia       = "media recovery needs every extent since the image, regardless of the file counts"
+	ruleFile        = "an extent file is two pages longer than LogFilePages"
 )
 
-// rates finds how many bytes of the log are written in a second.
-func (c *calculation) rates() {
-	l, o := c.load, c.over
-	put := o.PutOf(l.Length)
+// computeRates calculates the average and peak log bytes per second.
+func (c *calculation) computeRates() {
+	l, o := c.load, c.overhead
+	put := o.PutBytes(l.Length)
 	if l.Length > o.Segment {
-		c.step("a put", "put + length + segments x segment", ruleTable, bytesText(put),
-			"%d + %d + %d x %d", o.Put, l.Length, pieces(l.Length, o.Segment), o.PutSegment)
+		c.addStep("a put", "put + length + segments x segment", ruleTable, formatBytes(put),
+			"%d + %d + %d x %d", o.Put, l.Length, ceilDiv(l.Length, o.Segment), o.PutSegment)
 	} else {
-		c.step("a put", "put + length", ruleTable, bytesText(put), "%d + %d", o.Put, l.Length)
+		c.addStep("a put", "put + length", ruleTable, formatBytes(put), "%d + %d", o.Put, l.Length)
 	}
-	undone := (l.Puts + l.Gets) / (l.Units + l.Backouts)
-	backout := float64(o.Backout) + float64(o.BackoutEach)*undone
-	c.flow = l.Puts*float64(put) + l.Gets*float64(o.Get) + l.Units*float64(o.Commit) + l.Backouts*backout
-	c.step("messages and units of work", "puts x put + gets x get + commits x commit + backouts x backout", ruleTable, rateText(c.flow),
+	opsPerUnit := (l.Puts + l.Gets) / (l.Units + l.Backouts)
+	backout := float64(o.Backout) + float64(o.BackoutEach)*opsPerUnit
+	c.messageRate = l.Puts*float64(put) + l.Gets*float64(o.Get) + l.Units*float64(o.Commit) + l.Backouts*backout
+	c.addStep("messages and units of work", "puts x put + gets x get + commits x commit + backouts x backout", ruleTable, formatRate(c.messageRate),
 		"%g x %d + %g x %d + %g x %d + %g x %.0f", l.Puts, put, l.Gets, o.Get, l.Units, o.Commit, l.Backouts, backout)
-	point := o.CheckpointOf(l.Active)
-	every := float64(point) / l.Checkpoint.Seconds()
-	c.step("a checkpoint", "checkpoint + active units x unit, in each interval", ruleCheckpoint, rateText(every),
+	checkpointBytes := o.CheckpointBytes(l.Active)
+	checkpointRate := float64(checkpointBytes) / l.Checkpoint.Seconds()
+	c.addStep("a checkpoint", "checkpoint + active units x unit, in each interval", ruleCheckpoint, formatRate(checkpointRate),
 		"(%d + %d x %d) / %s", o.Checkpoint, l.Active, o.ActiveUnit, l.Checkpoint.Round(time.Millisecond))
-	imaged := 0.0
+	imageRate := 0.0
 	if l.Images > 0 {
-		// What a message takes on its queue is not known: no more than its put.
-		c.image = o.ImageOf(l.Depth * (o.Put + l.Length))
-		imaged = float64(c.image) / l.Images.Seconds()
-		c.step("an image of all queues", "image + depth x (length + put) + segments x segment, in each interval", ruleTable, rateText(imaged),
+		// A queued message's size is unknown; its put record is an upper bound.
+		c.imageBytes = o.ImageBytes(l.Depth * (o.Put + l.Length))
+		imageRate = float64(c.imageBytes) / l.Images.Seconds()
+		c.addStep("an image of all queues", "image + depth x (length + put) + segments x segment, in each interval", ruleTable, formatRate(imageRate),
 			"(%d + %d x (%d + %d) + %d x %d) / %s", o.Image, l.Depth, l.Length, o.Put,
-			pieces(l.Depth*(o.Put+l.Length), o.ImagePart), o.ImageSegment, l.Images)
+			ceilDiv(l.Depth*(o.Put+l.Length), o.ImagePart), o.ImageSegment, l.Images)
 	}
-	c.size.Average = clamp(c.flow + every + imaged)
-	c.size.Peak = clamp(c.flow*l.Burst + every)
+	c.size.Average = roundUp(c.messageRate + checkpointRate + imageRate)
+	c.size.Peak = roundUp(c.messageRate*l.Burst + checkpointRate)
 	c.size.Checkpoint = l.Checkpoint
-	c.step("B, the highest rate", "burst x messages and units of work + checkpoints", rulePeak, rateText(float64(c.size.Peak)),
-		"%g x %.0f + %.0f", l.Burst, c.flow, every)
+	c.addStep("B, the peak rate", "burst x messages and units of work + checkpoints", rulePeak, formatRate(float64(c.size.Peak)),
+		"%g x %.0f + %.0f", l.Burst, c.messageRate, checkpointRate)
 }
 
-// span finds how much of the log a restart may need, and what the rule for the
-// active log asks for.
-func (c *calculation) span() {
+// computeSpan calculates the log read by a restart and the required active log size.
+func (c *calculation) computeSpan() {
 	l := c.load
-	n, every := l.Longest.Seconds(), l.Checkpoint.Seconds()
-	point := c.over.CheckpointOf(l.Active)
-	// One second: a checkpoint is not over when it begins.
-	span := c.during("restart span", "(N + checkpoint interval + 1) x B + a checkpoint", ruleMark,
-		n+every+1, point, "(%g + %g + 1) x %d + %d", n, round(every), c.size.Peak, point)
+	n, interval := l.Longest.Seconds(), l.Checkpoint.Seconds()
+	checkpointBytes := c.overhead.CheckpointBytes(l.Active)
+	// Allow one second for the checkpoint to complete.
+	span := c.bytesWritten("restart span", "(N + checkpoint interval + 1) x B + a checkpoint", ruleRestart,
+		n+interval+1, checkpointBytes, "(%g + %g + 1) x %d + %d", n, round(interval), c.size.Peak, checkpointBytes)
 	rule := ruleActive
-	if c.image > 0 {
+	if c.imageBytes > 0 {
 		rule = ruleImages
 	}
-	active := c.during("active log", "2 x (N + 1) x B", rule, 2*(n+1), 0, "2 x (%g + 1) x %d", n, c.size.Peak)
-	c.size.Span, c.size.Need = clamp(span), clamp(max(span, active))
+	active := c.bytesWritten("active log", "2 x (N + 1) x B", rule, 2*(n+1), 0, "2 x (%g + 1) x %d", n, c.size.Peak)
+	c.size.Span, c.size.Need = roundUp(span), roundUp(max(span, active))
 }
 
-// during tells how much is written in a time, with the images that are taken in
-// it, and a sum that is written once.
-func (c *calculation) during(what, formula, rule string, seconds float64, once int64, numbers string, args ...any) float64 {
-	bytes := seconds*float64(c.size.Peak) + float64(once)
-	if c.image > 0 {
+// bytesWritten returns the log bytes written in the given time at the peak rate, plus
+// media images and a fixed amount, and records the step.
+func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, fixed int64, numbers string, args ...any) float64 {
+	bytes := seconds*float64(c.size.Peak) + float64(fixed)
+	if c.imageBytes > 0 {
 		images := 1 + math.Floor(seconds/c.load.Images.Seconds())
-		bytes += images * float64(c.image)
-		formula, numbers, args = formula+" + images in that time x image", numbers+" + %.0f x %d", append(args, images, c.image)
+		bytes += images * float64(c.imageBytes)
+		formula, numbers, args = formula+" + images in that time x image", numbers+" + %.0f x %d", append(args, images, c.imageBytes)
 	}
-	c.step(what, formula, rule, floatText(bytes), numbers, args...)
+	c.addStep(name, formula, rule, formatFloatBytes(bytes), numbers, args...)
 	return bytes
 }
 
-// files chooses size and counts of the files.
-func (c *calculation) files() error {
+// chooseFiles chooses the size and number of the log files.
+func (c *calculation) chooseFiles() error {
 	limits := c.load.Limits
-	largest := max(c.over.PutOf(min(c.load.Length, c.over.Segment)), min(c.image, c.over.ImagePart+c.over.Image)) // a record lies in one file
+	largest := max(c.overhead.PutBytes(min(c.load.Length, c.overhead.Segment)), min(c.imageBytes, c.overhead.ImagePart+c.overhead.Image)) // a record cannot span files
 	for pages := limits.Pages; ; pages = min(2*pages, limits.MaxPages) {
-		room := int64(pages)*Page - largest
-		if room > 0 {
-			primary, secondary := c.counts(room)
+		usable := int64(pages)*Page - largest
+		if usable > 0 {
+			primary, secondary := c.fileCounts(usable)
 			fits := limits.Check(c.load.Linear, primary, secondary, pages) == nil
-			if fits && primary <= few || pages == limits.MaxPages && fits {
+			if fits && primary <= preferredMaxPrimary || pages == limits.MaxPages && fits {
 				c.size.FilePages, c.size.Primary, c.size.Secondary = pages, primary, secondary
-				c.chosen(pages, room)
+				c.addFileSteps(pages, usable)
 				return nil
 			}
 		}
 		if pages == limits.MaxPages {
-			return fmt.Errorf("%w: %s are needed, and %d files of %d pages are all that there may be",
-				ErrTooLarge, bytesText(c.size.Need), limits.MaxSum, limits.MaxPages)
+			return fmt.Errorf("%w: %s are needed, but the maximum is %d files of %d pages",
+				ErrTooLarge, formatBytes(c.size.Need), limits.MaxSum, limits.MaxPages)
 		}
 	}
 }
 
-// chosen tells of the files.
-func (c *calculation) chosen(pages int, room int64) {
+func (c *calculation) addFileSteps(pages int, usable int64) {
 	s, l := &c.size, c.load.Limits
-	c.step("LogFilePages", fmt.Sprintf("the least, from the default on, with at most %d primary files", few), ruleFew,
-		fmt.Sprint(pages), "%s each, of which a record at the end may waste %s", bytesText(int64(pages)*Page), bytesText(int64(pages)*Page-room))
-	c.step("LogPrimaryFiles", "restart span / file + 1, at least the default", ruleMark, fmt.Sprint(s.Primary),
-		"%d / %d + 1, at least %d", s.Span, room, l.Primary)
-	c.step("LogSecondaryFiles", "what the active log needs beyond them, at least half as many and the default", ruleMore, fmt.Sprint(s.Secondary),
-		"%d / %d + 1 - %d, at least %d and %d", s.Need, room, s.Primary, s.Primary/2, l.Secondary)
+	c.addStep("LogFilePages", fmt.Sprintf("the smallest size, from the default up, that needs at most %d primary files", preferredMaxPrimary), ruleLargeFiles,
+		fmt.Sprint(pages), "%s each, of which up to %s at the end may be unused", formatBytes(int64(pages)*Page), formatBytes(int64(pages)*Page-usable))
+	c.addStep("LogPrimaryFiles", "restart span / file + 1, at least the default", ruleRestart, fmt.Sprint(s.Primary),
+		"%d / %d + 1, at least %d", s.Span, usable, l.Primary)
+	c.addStep("LogSecondaryFiles", "the rest of the active log, at least half the primary files and at least the default", ruleMorePrimary, fmt.Sprint(s.Secondary),
+		"%d / %d + 1 - %d, at least %d and %d", s.Need, usable, s.Primary, s.Primary/2, l.Secondary)
 }
 
-// counts finds how many files there must be of so many bytes of records. The
-// span of a restart begins and ends within a file, so one more is needed.
-func (c *calculation) counts(room int64) (primary, secondary int) {
-	primary = max(c.load.Limits.Primary, clampInt(pieces(c.size.Span, room)+1))
-	all := clampInt(pieces(c.size.Need, room) + 1)
-	secondary = max(c.load.Limits.Secondary, primary/2, all-primary)
+// fileCounts returns the number of files needed if each holds usable bytes. The restart
+// span starts and ends inside a file, which costs one more.
+func (c *calculation) fileCounts(usable int64) (primary, secondary int) {
+	primary = max(c.load.Limits.Primary, clampInt(ceilDiv(c.size.Span, usable)+1))
+	total := clampInt(ceilDiv(c.size.Need, usable) + 1)
+	secondary = max(c.load.Limits.Secondary, primary/2, total-primary)
 	if secondary >= primary {
 		sum := primary + secondary
 		primary = sum/2 + 1
@@ -199,8 +199,8 @@ func (c *calculation) counts(room int64) (primary, secondary int) {
 	return primary, secondary
 }
 
-// space finds what the file system must have.
-func (c *calculation) space() {
+// computeSpace calculates the required file system space.
+func (c *calculation) computeSpace() {
 	s := &c.size
 	file := int64(s.FilePages+2) * Page
 	extent := int64(s.FilePages) * Page
@@ -208,21 +208,32 @@ func (c *calculation) space() {
 	s.Files = int64(s.Primary + s.Secondary)
 	if c.load.Linear && c.load.Images > 0 {
 		kept := c.load.Images + c.load.Keep
-		media := (float64(s.Average)*kept.Seconds() + float64(c.image)) / float64(extent)
-		held := clamp(math.Ceil(media)) + 1
+		media := (float64(s.Average)*kept.Seconds() + float64(c.imageBytes)) / float64(extent)
+		held := roundUp(math.Ceil(media)) + 1
 		s.Files = max(s.Files, held+int64(s.Secondary))
-		c.step("extents for media recovery", "(average x (time between images + keep) + an image) / extent + 1", ruleMedia, fmt.Sprint(held),
-			"(%d x %s + %d) / %d + 1", s.Average, kept, c.image, extent)
+		c.addStep("extents for media recovery", "(average x (time between images + keep) + an image) / extent + 1", ruleMedia, fmt.Sprint(held),
+			"(%d x %s + %d) / %d + 1", s.Average, kept, c.imageBytes, extent)
 	}
 	s.FileSystem = s.Files * file
-	c.step("file system", "files x (LogFilePages + 2) x 4096", ruleFile, bytesText(s.FileSystem), "%d x (%d + 2) x 4096", s.Files, s.FilePages)
+	c.addStep("file system", "files x (LogFilePages + 2) x 4096", ruleFile, formatBytes(s.FileSystem), "%d x (%d + 2) x 4096", s.Files, s.FilePages)
 }
 
-// clamp rounds up to a whole number: of what is beyond the third digit behind
-// the point nothing is known.
-func clamp(f float64) int64 { return int64(min(math.Ceil(round(f)), 1<<60)) }
+// roundUp rounds f up to an integer, ignoring digits beyond the third decimal.
+func roundUp(f float64) int64 { return int64(min(math.Ceil(round(f)), 1<<60)) }
 
 func clampInt(n int64) int { return int(min(n, math.MaxInt32)) }
 
-// round leaves three digits behind the point.
+// round rounds f to three decimals.
 func round(f float64) float64 { return math.Round(f*1000) / 1000 }
+
+// formatBytes formats a size exactly and, from 10 KiB, also in binary units.
+func formatBytes(n int64) string {
+	if n < 10<<10 {
+		return fmt.Sprintf("%d bytes", n)
+	}
+	return fmt.Sprintf("%d bytes (%s)", n, humanize.Bytes(n))
+}
+
+func formatFloatBytes(f float64) string { return formatBytes(roundUp(f)) }
+
+func formatRate(f float64) string { return formatFloatBytes(f) + " a second" }

@@ -2,6 +2,7 @@ package logsize_test
 
 import (
 	"errors"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/logsize"
 )
 
-// The table of chapter 7.1.4, by hand.
+// The expected values were calculated by hand from IBM's table.
 func TestOverhead(t *testing.T) {
 	for _, c := range []struct {
 		release string
@@ -27,18 +28,18 @@ func TestOverhead(t *testing.T) {
 		{"9.4.0", 300_000, 301_350},
 		{"", 300_000, 301_350},
 	} {
-		if got := logsize.OverheadOf(c.release).PutOf(c.length); got != c.want {
+		if got := logsize.OverheadOf(c.release).PutBytes(c.length); got != c.want {
 			t.Errorf("%s: a put of %d bytes takes %d, want %d", c.release, c.length, got, c.want)
 		}
 	}
 	o := logsize.OverheadOf("8.0")
-	if got := o.ImageOf(600_000); got != 800+600_000+3*300 {
+	if got := o.ImageBytes(600_000); got != 800+600_000+3*300 {
 		t.Errorf("an image takes %d", got)
 	}
-	if got := o.ImageOf(0); got != 800 {
+	if got := o.ImageBytes(0); got != 800 {
 		t.Errorf("an empty image takes %d", got)
 	}
-	if got := o.CheckpointOf(5); got != 1750 {
+	if got := o.CheckpointBytes(5); got != 1750 {
 		t.Errorf("a checkpoint takes %d", got)
 	}
 }
@@ -63,7 +64,7 @@ func TestLimits(t *testing.T) {
 		{"7.5", true, false, 2, 253, 31, false},
 		{"5.3", false, false, 60, 3, 1024, true},
 		{"5.3", false, false, 60, 4, 1024, false},  // 63 together
-		{"5.3", false, true, 600, 400, 1024, true}, // of a circular log only
+		{"5.3", false, true, 600, 400, 1024, true}, // the limit applies only to circular logs
 		{"6.0", true, false, 3, 2, 16385, false},
 	} {
 		err := logsize.LimitsOf(c.release, c.windows).Check(c.linear, c.primary, c.secondary, c.pages)
@@ -81,24 +82,23 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// office is 10 messages of 2 KiB a second that are put and got, each its own
-// unit of work:
+// office puts and gets 10 messages of 2 KiB per second, each in its own unit of work:
 //
-//	10 x 2798 + 10 x 260 + 20 x 750      = 45,580 bytes a second
+//	10 x 2798 + 10 x 260 + 20 x 750      = 45,580 bytes per second
 //	(750 + 21 x 200) every 500 s         =      9.9
 //	(60 + 500 + 1) x 45,590 + 4950       = 25,580,940 for a restart
-//	2 x (60 + 1) x 45,590                =  5,561,980 by the rule for the active log
+//	2 x (60 + 1) x 45,590                =  5,561,980 by the active log formula
 var office = logsize.Load{Puts: 10, Gets: 10, Length: 2048, Longest: time.Minute}
 
-// rush is a bank's day of large units of work, three times as much at its peak:
+// bank has long units of work and a peak of three times its typical rate:
 //
 //	100 x 10,990 + 100 x 260 + 200 x 750 = 1,275,000 bytes a second
 //	3 x 1,275,000 + 120,950 / 16.667 s   = 3,832,257 at the peak
 //	(3600 + 16.667 + 1) x 3,832,257 + 120,950 = 13,863,949,357
 //	2 x 3601 x 3,832,257                 = 27,599,914,914
-var rush = logsize.Load{Puts: 100, Gets: 100, Length: 10_240, Longest: time.Hour, Burst: 3}
+var bank = logsize.Load{Puts: 100, Gets: 100, Length: 10_240, Longest: time.Hour, Burst: 3}
 
-func of(l logsize.Load, change func(*logsize.Load)) logsize.Load {
+func modified(l logsize.Load, change func(*logsize.Load)) logsize.Load {
 	change(&l)
 	return l
 }
@@ -109,17 +109,17 @@ func TestWorkedExamples(t *testing.T) {
 		pages, primary, secondary int
 		peak, span, need          int64
 	}{
-		// 25.6 million in files of 16 MiB: two, and one more; the defaults.
+		// 25.6 MB needs 2+1 files of 16 MiB, which the defaults cover.
 		"an office": {office, 4096, 3, 2, 45_590, 25_580_940, 25_580_940},
-		// In files of 4 MiB seven, and one more; half as many secondary ones.
-		"in release 5.3": {of(office, func(l *logsize.Load) { l.Release = "5.3" }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
-		// In files of 1 MiB there would be 26: four times as large, again 8.
-		"on Windows": {of(office, func(l *logsize.Load) { l.Release, l.Windows = "5.3", true }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
-		// A checkpoint every ten seconds: 4950 / 10 more a second, 71 of them.
-		"checkpoints are often": {of(office, func(l *logsize.Load) { l.Checkpoint = 10 * time.Second }), 4096, 3, 2,
+		// 7+1 primary files of 4 MiB, and half as many secondary files.
+		"in release 5.3": {modified(office, func(l *logsize.Load) { l.Release = "5.3" }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
+		// The default of 1 MiB would need 26 files, so the size is quadrupled.
+		"on Windows": {modified(office, func(l *logsize.Load) { l.Release, l.Windows = "5.3", true }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
+		// Checkpoints add 4950/10 bytes per second, over a span of 71 seconds.
+		"frequent checkpoints": {modified(office, func(l *logsize.Load) { l.Checkpoint = 10 * time.Second }), 4096, 3, 2,
 			46_075, 71*46_075 + 4950, 2 * 61 * 46_075},
-		// The largest files: 52 and one for a restart, 104 by the rule.
-		"a rush": {rush, 65535, 53, 51, 3_832_257, 13_863_949_357, 27_599_914_914},
+		// At the maximum file size, a restart needs 52+1 files and the active log 104.
+		"a bank": {bank, 65535, 53, 51, 3_832_257, 13_863_949_357, 27_599_914_914},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := logsize.Of(c.load)
@@ -139,14 +139,14 @@ func TestWorkedExamples(t *testing.T) {
 	}
 }
 
-// Images go to the log too, and what media recovery needs is kept beside what
-// a restart needs: 1000 messages of 2048 + 750 bytes every hour.
+// Media images add to the log, and the extents for media recovery add to the file
+// system size. Here 1000 messages of 2048 + 750 bytes are imaged every hour:
 //
 //	800 + 2,798,000 + 11 x 300           = 2,802,100 an image
 //	45,580 + 9.9 + 2,802,100 / 3600      = 46,369 a second
 //	(46,369 x 3 h + 2,802,100) / 16 MiB  = 30.02 extents
-func TestImagesOfALinearLog(t *testing.T) {
-	s, err := logsize.Of(of(office, func(l *logsize.Load) {
+func TestLinearLogIncludesMediaImages(t *testing.T) {
+	s, err := logsize.Of(modified(office, func(l *logsize.Load) {
 		l.Linear, l.Depth, l.Images, l.Keep = true, 1000, time.Hour, 2*time.Hour
 	}))
 	if err != nil {
@@ -158,19 +158,19 @@ func TestImagesOfALinearLog(t *testing.T) {
 	if s.Files != 32+2 || s.FileSystem != 34*4098*4096 {
 		t.Errorf("%d files of %d bytes together", s.Files, s.FileSystem)
 	}
-	circular, err := logsize.Of(of(office, func(l *logsize.Load) { l.Depth, l.Images = 1000, time.Hour }))
+	circular, err := logsize.Of(modified(office, func(l *logsize.Load) { l.Depth, l.Images = 1000, time.Hour }))
 	if err != nil || circular.Average != 45_590 {
 		t.Errorf("a circular log has no images: %d, %v", circular.Average, err)
 	}
 }
 
-func TestWhatCantBe(t *testing.T) {
+func TestInvalidLoad(t *testing.T) {
 	for name, l := range map[string]logsize.Load{
-		"nothing":           {Length: 100},
-		"negative":          {Puts: -1, Gets: 2},
-		"no number":         {Puts: nan(), Gets: 1},
+		"zero rates":        {Length: 100},
+		"negative rate":     {Puts: -1, Gets: 2},
+		"NaN":               {Puts: math.NaN(), Gets: 1},
 		"infinite":          {Puts: 1e300},
-		"less than once":    {Puts: 1, Burst: 0.5},
+		"burst below 1":     {Puts: 1, Burst: 0.5},
 		"negative length":   {Puts: 1, Length: -5},
 		"negative time":     {Puts: 1, Longest: -time.Second},
 		"negative messages": {Puts: 1, Depth: -1},
@@ -179,17 +179,14 @@ func TestWhatCantBe(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	_, err := logsize.Of(of(rush, func(l *logsize.Load) { l.Longest = 100 * time.Hour }))
+	_, err := logsize.Of(modified(bank, func(l *logsize.Load) { l.Longest = 100 * time.Hour }))
 	if !errors.Is(err, logsize.ErrTooLarge) || !strings.Contains(err.Error(), "511 files") {
 		t.Errorf("%v", err)
 	}
 }
 
-func nan() float64 { zero := 0.0; return zero / zero }
-
-// Every step names its formula, its numbers and its rule.
-func TestStepsAreWhole(t *testing.T) {
-	s, err := logsize.Of(of(rush, func(l *logsize.Load) { l.Linear, l.Depth, l.Images = true, 10, time.Hour }))
+func TestStepsAreComplete(t *testing.T) {
+	s, err := logsize.Of(modified(bank, func(l *logsize.Load) { l.Linear, l.Depth, l.Images = true, 10, time.Hour }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +198,7 @@ func TestStepsAreWhole(t *testing.T) {
 	}
 }
 
-// Any load gives a size that the limits allow, or an error of its class.
+// Any load yields a size within the limits, or a documented error.
 func TestAnyLoad(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(-1, 1e10)
@@ -216,7 +213,7 @@ func TestAnyLoad(t *testing.T) {
 		s, err := logsize.Of(l)
 		if err != nil {
 			if !errors.Is(err, logsize.ErrLoad) && !errors.Is(err, logsize.ErrTooLarge) {
-				t.Fatalf("unclassed: %v", err)
+				t.Fatalf("unexpected error: %v", err)
 			}
 			return
 		}

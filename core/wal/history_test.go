@@ -151,7 +151,7 @@ func after(n int, err error) func(crashtest.Op) error {
 		}
 		if n--; n < 0 {
 			if op.Kind == crashtest.Write {
-				return &crashtest.Short{Bytes: op.Bytes / 2, Err: err}
+				return &crashtest.ShortWrite{Bytes: op.Bytes / 2, Err: err}
 			}
 			return err
 		}

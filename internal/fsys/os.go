@@ -7,31 +7,34 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 )
 
-// Files and folders hold message bodies: nobody else reads them.
+// The default modes are private because log files contain message data.
 const (
-	fileMode   = 0o600
-	folderMode = 0o700
+	fileMode = 0o600
+	dirMode  = 0o700
 )
 
-// Modes are what new files and folders get, whatever the umask is.
-type Modes struct{ File, Folder fs.FileMode }
-
-// At gives the real file system below the folder root. A name that would
-// lead out of it is refused. Nobody but this user may read what it makes.
-func At(root string) FS { return tree{root: root} }
-
-// AtWith is like [At], and what it makes below the folder gets these modes:
-// the simulated files of a product that has its own.
-func AtWith(root string, modes Modes) FS { return tree{root, modes} }
-
-type tree struct {
-	root  string
-	modes Modes // zero: those of a file that is nobody else's
+// Modes are the permissions of new files and directories, regardless of the umask.
+type Modes struct {
+	File, Folder /*rename:Folder:Dir*/ fs.FileMode
 }
 
-func (t tree) path(name string) (string, error) {
+// Dir returns the operating system's files under root. It rejects names outside root, and
+// creates files that only the current user can read.
+func At /*rename:At:Dir*/ (root string) FS { return dirFS{root: root} }
+
+// DirWithModes is like [Dir] but creates files and directories below root with the given
+// modes.
+func AtWith /*rename:AtWith:DirWithModes*/ (root string, modes Modes) FS { return dirFS{root, modes} }
+
+type dirFS struct {
+	root  string
+	modes Modes // zero: fileMode and dirMode
+}
+
+func (t dirFS) path(name string) (string, error) {
 	local, err := filepath.Localize(name)
 	if err != nil {
 		return "", &fs.PathError{Op: "name", Path: name, Err: err}
@@ -39,15 +42,15 @@ func (t tree) path(name string) (string, error) {
 	return filepath.Join(t.root, local), nil
 }
 
-func (t tree) Create(name string) (File, error) {
+func (t dirFS) Create(name string) (File, error) {
 	return t.open(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 }
 
-func (t tree) Open(name string) (File, error) { return t.open(name, os.O_RDONLY) }
+func (t dirFS) Open(name string) (File, error) { return t.open(name, os.O_RDONLY) }
 
-func (t tree) OpenWrite(name string) (File, error) { return t.open(name, os.O_RDWR) }
+func (t dirFS) OpenWrite(name string) (File, error) { return t.open(name, os.O_RDWR) }
 
-func (t tree) open(name string, flag int) (File, error) {
+func (t dirFS) open(name string, flag int) (File, error) {
 	path, err := t.path(name)
 	if err != nil {
 		return nil, err
@@ -64,7 +67,7 @@ func (t tree) open(name string, flag int) (File, error) {
 	return file{f}, nil
 }
 
-func (t tree) Rename(from, to string) error {
+func (t dirFS) Rename(from, to string) error {
 	old, err := t.path(from)
 	if err != nil {
 		return err
@@ -76,7 +79,7 @@ func (t tree) Rename(from, to string) error {
 	return os.Rename(old, path)
 }
 
-func (t tree) Remove(name string) error {
+func (t dirFS) Remove(name string) error {
 	path, err := t.path(name)
 	if err != nil {
 		return err
@@ -84,7 +87,7 @@ func (t tree) Remove(name string) error {
 	return os.Remove(path)
 }
 
-func (t tree) List(dir string) ([]string, error) {
+func (t dirFS) List(dir string) ([]string, error) {
 	path, err := t.path(dir)
 	if err != nil {
 		return nil, err
@@ -101,53 +104,53 @@ func (t tree) List(dir string) ([]string, error) {
 	return names, nil
 }
 
-func (t tree) MkdirAll(dir string) error {
+func (t dirFS) MkdirAll(dir string) error {
 	missing, err := t.mkdirAll(dir)
 	if err != nil {
 		return err
 	}
-	for _, made := range missing {
-		if err := syncFolder(filepath.Dir(made)); err != nil {
-			return fmt.Errorf("making folder %s durable: %w", made, err)
+	for _, created := range missing {
+		if err := syncDir(filepath.Dir(created)); err != nil {
+			return fmt.Errorf("syncing new directory %s: %w", created, err)
 		}
 	}
 	return nil
 }
 
-// mkdirAll makes folders, and gives those that were not there, innermost first.
-func (t tree) mkdirAll(dir string) (made []string, err error) {
+// mkdirAll returns the directories that it created, innermost first.
+func (t dirFS) mkdirAll(dir string) (created []string, err error) {
 	path, err := t.path(dir)
 	if err != nil {
 		return nil, err
 	}
-	for at := path; ; at = filepath.Dir(at) {
-		if _, err := os.Stat(at); err == nil || at == filepath.Dir(at) {
+	for p := path; ; p = filepath.Dir(p) {
+		if _, err := os.Stat(p); err == nil || p == filepath.Dir(p) {
 			break
 		}
-		made = append(made, at)
+		created = append(created, p)
 	}
-	if err := os.MkdirAll(path, folderMode); err != nil {
-		return made, err
+	if err := os.MkdirAll(path, dirMode); err != nil {
+		return created, err
 	}
 	if t.modes.Folder == 0 {
-		return made, nil
+		return created, nil
 	}
-	for _, at := range made {
-		if below, err := filepath.Rel(t.root, at); err == nil && filepath.IsLocal(below) && below != "." {
-			if err := os.Chmod(at, t.modes.Folder); err != nil {
-				return made, err
+	for _, p := range created {
+		if rel, err := filepath.Rel(t.root, p); err == nil && filepath.IsLocal(rel) && rel != "." {
+			if err := os.Chmod(p, t.modes.Folder); err != nil {
+				return created, err
 			}
 		}
 	}
-	return made, nil
+	return created, nil
 }
 
-func (t tree) SyncDir(dir string) error {
+func (t dirFS) SyncDir(dir string) error {
 	path, err := t.path(dir)
 	if err != nil {
 		return err
 	}
-	return syncFolder(path)
+	return syncDir(path)
 }
 
 type file struct{ *os.File }
@@ -161,3 +164,47 @@ func (f file) Size() (int64, error) {
 }
 
 func (f file) Sync() error { return syncData(f.File) }
+
+// openRegular is os.OpenFile restricted to regular files.
+func openRegular(path string, flag int) (*os.File, error) {
+	if flag != os.O_RDONLY {
+		flag |= noFollow
+	}
+	// Without O_NONBLOCK, opening a named pipe would wait for its other end.
+	f, err := os.OpenFile(path, flag|nonBlock, fileMode)
+	if err != nil {
+		return nil, classifyOpenError(path, err)
+	}
+	info, err := f.Stat()
+	switch {
+	case err != nil:
+	case info.IsDir(): // the error that a read would return
+		err = notRegular(path, syscall.EISDIR)
+	case !info.Mode().IsRegular():
+		err = notRegular(path, nil)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// classifyOpenError wraps err in ErrNotRegular if path is not a regular file. Each
+// operating system reports a different error for links, sockets and directories.
+func classifyOpenError(path string, err error) error {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if info, statErr := os.Lstat(path); statErr == nil && !info.Mode().IsRegular() {
+		return notRegular(path, err)
+	}
+	return err
+}
+
+func notRegular(path string, cause error) error {
+	err := ErrNotRegular
+	if cause != nil {
+		err = fmt.Errorf("%w: %w", ErrNotRegular, cause)
+	}
+	return &fs.PathError{Op: "open", Path: path, Err: err}
+}

@@ -5,25 +5,24 @@ import (
 	"syscall"
 )
 
-// syncData leaves out the file's times, which fsync would write too: in a
-// file that was filled with zeros ahead that is a second place on the disk
-// for every commit.
+// syncData uses fdatasync. On a preallocated file, fsync would cost a second disk write
+// per commit, only to update the modification time.
 func syncData(f *os.File) error {
 	conn, err := f.SyscallConn()
 	if err != nil {
 		return err
 	}
-	var failed error
+	var syncErr error
 	err = conn.Control(func(fd uintptr) {
-		for failed = syscall.EINTR; failed == syscall.EINTR; {
-			failed = syscall.Fdatasync(int(fd))
+		for syncErr = syscall.EINTR; syncErr == syscall.EINTR; {
+			syncErr = syscall.Fdatasync(int(fd))
 		}
 	})
 	if err != nil {
-		failed = os.ErrClosed // nothing else keeps Control from its work
+		syncErr = os.ErrClosed // Control fails only on a closed file
 	}
-	if failed != nil {
-		return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: failed}
+	if syncErr != nil {
+		return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: syncErr}
 	}
 	return nil
 }

@@ -4,6 +4,6 @@ package fsys
 
 import "os"
 
-// syncData is all of fsync where package syscall has nothing less (AIX), or
-// nothing less is enough (F_FULLFSYNC on macOS, FlushFileBuffers on Windows).
+// syncData uses a full sync: package syscall has no fdatasync on AIX, and macOS and
+// Windows need F_FULLFSYNC and FlushFileBuffers.
 func syncData(f *os.File) error { return f.Sync() }

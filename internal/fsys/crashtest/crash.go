@@ -10,23 +10,21 @@ import (
 	"slices"
 )
 
-// sector is what a disk writes as one; torn, it holds the beginning of what
-// was written and the end of what was there.
-const sector = 512
+// sectorSize is the unit of a disk write. A torn sector starts with new data and ends
+// with old data.
+const sectorSize = 512
 
-// Kill ends the process: files that are open are dead, everything else is as
-// it was.
+// Kill simulates the death of the process: open files become invalid and no data is lost.
 func (d *Disk) Kill() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.life++
+	d.generation++
 }
 
-// Crash forgets everything that was not synced.
+// Crash simulates a power failure that loses all unsynced changes.
 func (d *Disk) Crash() { d.CrashAfter(0) }
 
-// Unsynced counts the bytes that were written and are not durable, the most
-// that CrashAfter can keep.
+// Unsynced returns the number of bytes written but not yet durable.
 func (d *Disk) Unsynced() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -39,9 +37,9 @@ func (d *Disk) Unsynced() int64 {
 	return sum
 }
 
-// CrashAfter keeps the first bytes of what was not synced, in the order in
-// which it was written and over all files: the write that holds the last of
-// them is torn there. Names given before the first byte that is lost are kept.
+// CrashAfter simulates a power failure that preserves the first keep unsynced bytes, in
+// write order across all files, tearing the last write. Earlier directory changes are
+// preserved too.
 func (d *Disk) CrashAfter(keep int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -55,8 +53,8 @@ func (d *Disk) CrashAfter(keep int64) {
 			all = append(all, unsynced{c, n})
 		}
 	}
-	slices.SortFunc(all, func(a, b unsynced) int { return cmp.Compare(a.clock, b.clock) })
-	reached := 0 // on the clock
+	slices.SortFunc(all, func(a, b unsynced) int { return cmp.Compare(a.seq, b.seq) })
+	lastKept := 0 // sequence number of the last preserved change
 	for _, u := range all {
 		part := u.change
 		if part.data != nil {
@@ -66,63 +64,60 @@ func (d *Disk) CrashAfter(keep int64) {
 			break
 		}
 		if len(part.data) > 0 || part.data == nil {
-			u.node.safe = part.apply(u.node.safe)
-			reached = u.clock
+			u.node.durable = part.apply(u.node.durable)
+			lastKept = u.seq
 		}
 		if len(part.data) < len(u.data) {
 			break
 		}
 	}
-	d.restart(func(op nameOp) bool { return op.clock < reached })
+	d.restart(func(op dirOp) bool { return op.seq < lastKept })
 }
 
-// CrashScattered keeps any part of what was not synced: of every sector that
-// was written the first so many bytes, all of them or none, whatever became of
-// the sectors around it. Of the names given or taken away since each may be
-// kept or not, whatever became of those before it: a folder that nobody has
-// synced promises no order.
+// CrashScattered simulates a power failure that preserves a random subset of the unsynced
+// changes. Independently, each sector keeps all, none or a prefix of its writes, and each
+// directory change is kept or lost.
 func (d *Disk) CrashScattered(r *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for n := range d.nodes() {
 		n.scatter(r)
 	}
-	d.restart(func(nameOp) bool { return r.IntN(2) == 0 })
+	d.restart(func(dirOp) bool { return r.IntN(2) == 0 })
 }
 
-// scatter makes a part of each sector's changes durable.
+// scatter makes a random prefix of each sector's changes durable.
 func (n *node) scatter(r *rand.Rand) {
-	left := map[int64]int{} // by sector: how many bytes are still kept
+	left := map[int64]int{} // bytes still to preserve, by sector
 	for _, c := range n.changes {
 		if c.data == nil {
 			if r.IntN(2) == 0 {
-				n.safe = c.apply(n.safe)
+				n.durable = c.apply(n.durable)
 			}
 			continue
 		}
 		for off := c.off; off < c.off+int64(len(c.data)); {
-			end := min((off/sector+1)*sector, c.off+int64(len(c.data)))
-			keep, seen := left[off/sector]
+			end := min((off/sectorSize+1)*sectorSize, c.off+int64(len(c.data)))
+			keep, seen := left[off/sectorSize]
 			if !seen {
-				keep = [...]int{0, r.IntN(sector), 1 << 30}[r.IntN(3)]
+				keep = [...]int{0, r.IntN(sectorSize), 1 << 30}[r.IntN(3)]
 			}
 			part := c.data[off-c.off : end-c.off]
 			part = part[:min(keep, len(part))]
 			if len(part) > 0 {
-				n.safe = change{off: off, data: part}.apply(n.safe)
+				n.durable = change{off: off, data: part}.apply(n.durable)
 			}
-			left[off/sector] = keep - len(part)
+			left[off/sectorSize] = keep - len(part)
 			off = end
 		}
 	}
 }
 
-// nodes goes through every file that has or had a name, once, in an order
-// that is the same each time.
+// nodes yields every current or durable file once, in a deterministic order.
 func (d *Disk) nodes() func(yield func(*node) bool) {
 	return func(yield func(*node) bool) {
 		seen := map[*node]bool{}
-		for _, names := range []map[string]*node{d.names, d.safe} {
+		for _, names := range []map[string]*node{d.names, d.durable} {
 			for _, name := range slices.Sorted(maps.Keys(names)) {
 				n := names[name]
 				if !seen[n] {
@@ -136,23 +131,22 @@ func (d *Disk) nodes() func(yield func(*node) bool) {
 	}
 }
 
-// restart brings the disk up again with what is durable, and with the names
-// that are kept.
-func (d *Disk) restart(kept func(nameOp) bool) {
+// restart resets the disk to its durable state plus the kept directory changes.
+func (d *Disk) restart(kept func(dirOp) bool) {
 	for _, op := range d.ops {
 		if kept(op) {
-			op.apply(d.safe)
+			op.apply(d.durable)
 		}
 	}
 	d.ops = nil
-	d.names = maps.Clone(d.safe)
+	d.names = maps.Clone(d.durable)
 	for _, n := range d.names {
-		n.now, n.changes = bytes.Clone(n.safe), nil
+		n.current, n.changes = bytes.Clone(n.durable), nil
 	}
-	d.life++
+	d.generation++
 }
 
-// Contents gives a copy of what is in a file.
+// Contents returns a copy of a file's content.
 func (d *Disk) Contents(name string) ([]byte, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -160,15 +154,14 @@ func (d *Disk) Contents(name string) ([]byte, error) {
 	if n == nil {
 		return nil, fmt.Errorf("contents of %s: %w", name, fs.ErrNotExist)
 	}
-	return bytes.Clone(n.now), nil
+	return bytes.Clone(n.current), nil
 }
 
-// Put makes a file be what is given, durably and under a durable name: how a
-// test damages one, or brings one back.
+// Put durably sets a file's content. Tests use it to damage or restore a file.
 func (d *Disk) Put(name string, contents []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	n := &node{now: bytes.Clone(contents), safe: bytes.Clone(contents)}
-	d.names[name], d.safe[name] = n, n
-	d.ops = slices.DeleteFunc(d.ops, func(op nameOp) bool { return op.from == name || op.to == name })
+	n := &node{current: bytes.Clone(contents), durable: bytes.Clone(contents)}
+	d.names[name], d.durable[name] = n, n
+	d.ops = slices.DeleteFunc(d.ops, func(op dirOp) bool { return op.from == name || op.to == name })
 }

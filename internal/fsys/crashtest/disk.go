@@ -1,3 +1,14 @@
+// Package crashtest provides an in-memory disk that gives only the durability guarantees
+// of package fsys, for testing recovery from a crash at any point.
+//
+// Three events invalidate all open files:
+//
+//   - [Disk.Kill]: the process dies. No data is lost, and none becomes durable.
+//   - [Disk.Crash]: the power fails, and all unsynced changes are lost.
+//   - [Disk.CrashAfter] and [Disk.CrashScattered]: the power fails, and some unsynced
+//     changes survive, with torn or reordered writes.
+//
+// [Disk.Fault] makes single operations fail, and [Disk.Limit] simulates a full disk.
 package crashtest
 
 import (
@@ -12,33 +23,34 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// ErrCrashed is what a file answers that was open when the process died.
+// ErrCrashed is returned by a file that was opened before a kill or crash.
 var ErrCrashed = errors.New("the file was open when the process died")
 
-// Disk is the disk. The zero value is not usable; see [New].
+// Disk is an in-memory [fsys.FS]. Create it with [New].
 type Disk struct {
-	mu    sync.Mutex
-	names map[string]*node // as a program sees them
-	safe  map[string]*node // as a crash leaves them
-	ops   []nameOp         // what was done to names since, in order
-	clock int              // numbers everything that is not durable, in order
-	life  int              // files of an earlier life are dead
-	limit int64
-	fault func(Op) error
+	mu         sync.Mutex
+	names      map[string]*node // visible directory entries
+	durable    map[string]*node // directory entries that survive a crash
+	ops        []dirOp          // unsynced directory changes, in order
+	seq        int              // sequence number of the last change
+	generation int              // incremented by a kill or crash, which invalidates open files
+	limit      int64
+	fault      func(Op) error
 }
 
-// nameOp gives a name to a node, and takes one away; either may be empty.
-type nameOp struct {
-	clock    int
+// dirOp is a directory change: a create (from is empty), a remove (to is empty) or a
+// rename.
+type dirOp struct {
+	seq      int
 	from, to string
 	node     *node
 }
 
-func (op nameOp) in(dir string) bool {
+func (op dirOp) in(dir string) bool {
 	return op.from != "" && path.Dir(op.from) == dir || op.to != "" && path.Dir(op.to) == dir
 }
 
-func (op nameOp) apply(names map[string]*node) {
+func (op dirOp) apply(names map[string]*node) {
 	if op.from != "" {
 		delete(names, op.from)
 	}
@@ -47,32 +59,32 @@ func (op nameOp) apply(names map[string]*node) {
 	}
 }
 
-// New gives an empty disk.
+// New returns an empty disk.
 func New() *Disk {
-	return &Disk{names: map[string]*node{}, safe: map[string]*node{}}
+	return &Disk{names: map[string]*node{}, durable: map[string]*node{}}
 }
 
-// Limit sets how many bytes all files together may have; zero: no limit. A
-// write beyond it stops there with syscall.ENOSPC.
+// Limit sets the disk's capacity in bytes; zero means unlimited. A write that exceeds it
+// is cut short with syscall.ENOSPC.
 func (d *Disk) Limit(bytes int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.limit = bytes
 }
 
-// Create makes an empty file.
+// Create creates an empty file.
 func (d *Disk) Create(name string) (fsys.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.ask(Op{Kind: Create, Name: name}); err != nil {
+	if err := d.injectFault(Op{Kind: Create, Name: name}); err != nil {
 		return nil, &fs.PathError{Op: "create", Path: name, Err: err}
 	}
 	if d.names[name] != nil {
 		return nil, &fs.PathError{Op: "create", Path: name, Err: fs.ErrExist}
 	}
 	n := &node{}
-	d.rename(nameOp{to: name, node: n})
-	return &file{disk: d, life: d.life, name: name, node: n, write: true}, nil
+	d.applyDirOp(dirOp{to: name, node: n})
+	return &file{disk: d, generation: d.generation, name: name, node: n, write: true}, nil
 }
 
 // Open opens a file for reading.
@@ -84,46 +96,46 @@ func (d *Disk) OpenWrite(name string) (fsys.File, error) { return d.open(name, t
 func (d *Disk) open(name string, write bool) (fsys.File, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.ask(Op{Kind: Open, Name: name}); err != nil {
+	if err := d.injectFault(Op{Kind: Open, Name: name}); err != nil {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
 	}
 	n := d.names[name]
 	if n == nil {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 	}
-	return &file{disk: d, life: d.life, name: name, node: n, write: write}, nil
+	return &file{disk: d, generation: d.generation, name: name, node: n, write: write}, nil
 }
 
-// Rename gives a file another name.
+// Rename renames a file.
 func (d *Disk) Rename(from, to string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.ask(Op{Kind: Rename, Name: from}); err != nil {
+	if err := d.injectFault(Op{Kind: Rename, Name: from}); err != nil {
 		return &fs.PathError{Op: "rename", Path: from, Err: err}
 	}
 	n := d.names[from]
 	if n == nil {
 		return &fs.PathError{Op: "rename", Path: from, Err: fs.ErrNotExist}
 	}
-	d.rename(nameOp{from: from, to: to, node: n})
+	d.applyDirOp(dirOp{from: from, to: to, node: n})
 	return nil
 }
 
-// Remove takes a name away.
+// Remove removes a file.
 func (d *Disk) Remove(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.ask(Op{Kind: Remove, Name: name}); err != nil {
+	if err := d.injectFault(Op{Kind: Remove, Name: name}); err != nil {
 		return &fs.PathError{Op: "remove", Path: name, Err: err}
 	}
 	if d.names[name] == nil {
 		return &fs.PathError{Op: "remove", Path: name, Err: fs.ErrNotExist}
 	}
-	d.rename(nameOp{from: name})
+	d.applyDirOp(dirOp{from: name})
 	return nil
 }
 
-// List gives the names in a folder.
+// List returns the sorted names in a directory.
 func (d *Disk) List(dir string) ([]string, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -137,22 +149,22 @@ func (d *Disk) List(dir string) ([]string, error) {
 	return names, nil
 }
 
-// MkdirAll does nothing: every folder is there.
+// MkdirAll does nothing: all directories exist implicitly.
 func (d *Disk) MkdirAll(string) error { return nil }
 
-// SyncDir makes the names in a folder durable.
+// SyncDir makes a directory's entries durable.
 func (d *Disk) SyncDir(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	switch err := d.ask(Op{Kind: SyncDir, Name: dir}); {
+	switch err := d.injectFault(Op{Kind: SyncDir, Name: dir}); {
 	case errors.Is(err, ErrNotDone):
 		return nil
 	case err != nil:
 		return &fs.PathError{Op: "sync", Path: dir, Err: err}
 	}
-	d.ops = slices.DeleteFunc(d.ops, func(op nameOp) bool {
+	d.ops = slices.DeleteFunc(d.ops, func(op dirOp) bool {
 		if op.in(path.Clean(dir)) {
-			op.apply(d.safe)
+			op.apply(d.durable)
 			return true
 		}
 		return false
@@ -160,29 +172,28 @@ func (d *Disk) SyncDir(dir string) error {
 	return nil
 }
 
-// rename does a name operation and remembers it as not durable.
-func (d *Disk) rename(op nameOp) {
-	op.clock = d.tick()
+// applyDirOp applies op and records it as unsynced.
+func (d *Disk) applyDirOp(op dirOp) {
+	op.seq = d.nextSeq()
 	op.apply(d.names)
 	d.ops = append(d.ops, op)
 }
 
-func (d *Disk) tick() int {
-	d.clock++
-	return d.clock
+func (d *Disk) nextSeq() int {
+	d.seq++
+	return d.seq
 }
 
-// used counts the bytes of all files.
+// used returns the total size of all files.
 func (d *Disk) used() int64 {
 	var sum int64
 	for n := range maps.Values(d.names) {
-		sum += int64(len(n.now))
+		sum += int64(len(n.current))
 	}
 	return sum
 }
 
-// ask lets the fault have its say.
-func (d *Disk) ask(op Op) error {
+func (d *Disk) injectFault(op Op) error {
 	if d.fault == nil {
 		return nil
 	}

@@ -32,8 +32,8 @@ func create(t *testing.T, d *Disk, name, text string) fsys.File {
 	return f
 }
 
-// holds compares a file with a text; "-" stands for no file.
-func holds(t *testing.T, d *Disk, name, want string) {
+// checkContent checks a file's content; "-" means that the file must not exist.
+func checkContent(t *testing.T, d *Disk, name, want string) {
 	t.Helper()
 	got, err := d.Contents(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -44,7 +44,7 @@ func holds(t *testing.T, d *Disk, name, want string) {
 	}
 }
 
-func TestCrashForgets(t *testing.T) {
+func TestCrashLosesUnsyncedData(t *testing.T) {
 	d := New()
 	f := create(t, d, "log/a", "durable")
 	must(t, f.Sync())
@@ -54,30 +54,30 @@ func TestCrashForgets(t *testing.T) {
 	g := create(t, d, "log/b", "synced, but without a name")
 	must(t, g.Sync())
 	create(t, d, "log/c", "")
-	holds(t, d, "log/a", "durlost")
+	checkContent(t, d, "log/a", "durlost")
 	d.Crash()
-	holds(t, d, "log/a", "durable")
-	holds(t, d, "log/b", "-")
-	holds(t, d, "log/c", "-")
+	checkContent(t, d, "log/a", "durable")
+	checkContent(t, d, "log/b", "-")
+	checkContent(t, d, "log/c", "-")
 	if _, err := f.WriteAt(nil, 0); !errors.Is(err, ErrCrashed) {
-		t.Errorf("a file of before the crash: %v", err)
+		t.Errorf("write to a file opened before the crash: %v", err)
 	}
 }
 
-func TestNamesAreForgottenToo(t *testing.T) {
+func TestCrashLosesUnsyncedDirChanges(t *testing.T) {
 	d := New()
 	d.Put("log/a", []byte("a"))
 	d.Put("log/b", []byte("b"))
 	must(t, d.Rename("log/a", "log/b"))
 	must(t, d.Remove("log/b"))
 	d.Crash()
-	holds(t, d, "log/a", "a")
-	holds(t, d, "log/b", "b")
+	checkContent(t, d, "log/a", "a")
+	checkContent(t, d, "log/b", "b")
 	must(t, d.Rename("log/a", "log/b"))
 	must(t, d.SyncDir("log"))
 	d.Crash()
-	holds(t, d, "log/a", "-")
-	holds(t, d, "log/b", "a")
+	checkContent(t, d, "log/a", "-")
+	checkContent(t, d, "log/b", "a")
 	names, err := d.List("log")
 	if err != nil || !slices.Equal(names, []string{"b"}) {
 		t.Errorf("%q, %v", names, err)
@@ -88,12 +88,12 @@ func TestKillLosesNothing(t *testing.T) {
 	d := New()
 	f := create(t, d, "a", "text")
 	d.Kill()
-	holds(t, d, "a", "text")
+	checkContent(t, d, "a", "text")
 	if _, err := f.ReadAt(make([]byte, 1), 0); !errors.Is(err, ErrCrashed) {
 		t.Errorf("a file of the killed process: %v", err)
 	}
 	d.Crash()
-	holds(t, d, "a", "-")
+	checkContent(t, d, "a", "-")
 }
 
 func TestCrashAfterTearsAtAnyByte(t *testing.T) {
@@ -110,30 +110,29 @@ func TestCrashAfterTearsAtAnyByte(t *testing.T) {
 			t.Fatalf("%d bytes are not synced", d.Unsynced())
 		}
 		d.CrashAfter(int64(keep))
-		holds(t, d, "x", want)
+		checkContent(t, d, "x", want)
 	}
 }
 
-// Of every sector a beginning of what was written is kept, and sectors are
-// kept without those before them.
-func TestCrashScatteredKeepsBeginnings(t *testing.T) {
+// Each sector keeps a prefix of its writes, independently of earlier sectors.
+func TestCrashScatteredKeepsSectorPrefixes(t *testing.T) {
 	holes := 0
 	for seed := range uint64(200) {
 		d := New()
-		d.Put("x", make([]byte, 4*sector))
+		d.Put("x", make([]byte, 4*sectorSize))
 		f, err := d.OpenWrite("x")
 		must(t, err)
-		for off := 0; off < 4*sector; off += 256 {
+		for off := 0; off < 4*sectorSize; off += 256 {
 			_, err = f.WriteAt(bytes.Repeat([]byte{1}, 256), int64(off))
 			must(t, err)
 		}
 		d.CrashScattered(rand.New(rand.NewPCG(seed, 0)))
 		got, err := d.Contents("x")
 		must(t, err)
-		for i := 0; i < len(got); i += sector {
-			part := got[i : i+sector]
+		for i := 0; i < len(got); i += sectorSize {
+			part := got[i : i+sectorSize]
 			if n := bytes.IndexByte(part, 0); n >= 0 && bytes.Contains(part[n:], []byte{1}) {
-				t.Fatalf("seed %d: a sector's end without its beginning", seed)
+				t.Fatalf("seed %d: the end of a sector survived without its start", seed)
 			}
 		}
 		if got[0] == 0 && bytes.Contains(got, []byte{1}) {
@@ -141,7 +140,7 @@ func TestCrashScatteredKeepsBeginnings(t *testing.T) {
 		}
 	}
 	if holes == 0 {
-		t.Error("never a sector without the one before it")
+		t.Error("no crash lost the first sector and kept a later one")
 	}
 }
 
@@ -158,7 +157,7 @@ func TestLimit(t *testing.T) {
 	d.Limit(0)
 	_, err = f.WriteAt([]byte("more"), 10)
 	must(t, err)
-	holds(t, d, "a", "within7890more")
+	checkContent(t, d, "a", "within7890more")
 }
 
 func TestFaults(t *testing.T) {
@@ -176,7 +175,7 @@ func TestFaults(t *testing.T) {
 	must(t, f.Sync())
 	must(t, d.SyncDir("."))
 
-	fault(d, Write, &Short{2, broken})
+	fault(d, Write, &ShortWrite{2, broken})
 	if n, err := f.WriteAt([]byte("new"), 0); n != 2 || !errors.Is(err, broken) {
 		t.Errorf("a short write: %d, %v", n, err)
 	}
@@ -185,10 +184,10 @@ func TestFaults(t *testing.T) {
 		t.Errorf("a failed sync: %v", err)
 	}
 	d.Fault(nil)
-	holds(t, d, "a", "ned")
-	must(t, f.Sync()) // says yes, and has nothing to do
+	checkContent(t, d, "a", "ned")
+	must(t, f.Sync()) // succeeds, but the data was discarded
 	d.Crash()
-	holds(t, d, "a", "old")
+	checkContent(t, d, "a", "old")
 
 	f, err := d.OpenWrite("a")
 	must(t, err)
@@ -197,7 +196,7 @@ func TestFaults(t *testing.T) {
 	fault(d, Sync, ErrNotDone)
 	must(t, f.Sync())
 	d.Crash()
-	holds(t, d, "a", "old")
+	checkContent(t, d, "a", "old")
 
 	for kind, do := range map[Kind]func() error{
 		Create:  func() error { _, err := d.Create("n"); return err },
@@ -211,29 +210,29 @@ func TestFaults(t *testing.T) {
 			t.Errorf("%s: %v", kind, err)
 		}
 	}
-	holds(t, d, "a", "old")
+	checkContent(t, d, "a", "old")
 	fault(d, SyncDir, ErrNotDone)
 	create(t, d, "lied", "")
 	must(t, d.SyncDir("."))
 	d.Crash()
-	holds(t, d, "lied", "-")
+	checkContent(t, d, "lied", "-")
 }
 
-func TestFileManners(t *testing.T) {
+func TestFileOperations(t *testing.T) {
 	d := New()
 	f := create(t, d, "a", "0123456789")
 	if _, err := d.Create("a"); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("made twice: %v", err)
+		t.Errorf("second Create: %v", err)
 	}
 	must(t, f.Truncate(4))
 	must(t, f.Truncate(6))
-	holds(t, d, "a", "0123\x00\x00")
+	checkContent(t, d, "a", "0123\x00\x00")
 	b := make([]byte, 8)
 	if n, err := f.ReadAt(b, 2); n != 4 || !errors.Is(err, io.EOF) {
 		t.Errorf("reading over the end: %d, %v", n, err)
 	}
 	if n, err := f.ReadAt(b, 20); n != 0 || !errors.Is(err, io.EOF) {
-		t.Errorf("reading behind the end: %d, %v", n, err)
+		t.Errorf("reading past the end: %d, %v", n, err)
 	}
 	if size, err := f.Size(); size != 6 || err != nil {
 		t.Errorf("size %d, %v", size, err)
@@ -257,9 +256,8 @@ func TestFileManners(t *testing.T) {
 	}
 }
 
-// A sync that fails makes the system forget what was written; one that the
-// power ends does not, the crash may keep it.
-func TestPowerFailsInASync(t *testing.T) {
+// An I/O error during a sync discards the data; a power failure may preserve it.
+func TestPowerFailureDuringSync(t *testing.T) {
 	for cause, want := range map[error]string{ErrPower: "new", syscall.EIO: "old"} {
 		d := New()
 		d.Put("a", []byte("old"))
@@ -273,12 +271,11 @@ func TestPowerFailsInASync(t *testing.T) {
 		}
 		d.Fault(nil)
 		d.CrashAfter(d.Unsynced())
-		holds(t, d, "a", want)
+		checkContent(t, d, "a", want)
 	}
 }
 
-// Names that nobody has made durable are kept in any choice.
-func TestCrashScatteredKeepsAnyNames(t *testing.T) {
+func TestCrashScatteredKeepsAnySubsetOfNames(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(50) {
 		d := New()

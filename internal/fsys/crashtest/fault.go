@@ -2,10 +2,10 @@ package crashtest
 
 import "errors"
 
-// Kind is what an operation does.
+// Kind is the type of a disk operation.
 type Kind string
 
-// The kinds of operation that a fault is asked about.
+// The operations passed to a fault function.
 const (
 	Create   Kind = "create"
 	Open     Kind = "open"
@@ -18,7 +18,7 @@ const (
 	Sync     Kind = "sync"
 )
 
-// Op is one operation.
+// Op describes a disk operation.
 type Op struct {
 	Kind   Kind
 	Name   string
@@ -26,17 +26,17 @@ type Op struct {
 	Bytes  int   // of a read or write
 }
 
-// ErrNotDone makes a sync, of a file or a folder, say that it was done when it
-// was not: a disk that lies.
-var ErrNotDone = errors.New("not done")
+// ErrSkipSync, returned by a fault function, makes a file or directory sync report
+// success without doing anything.
+var ErrNotDone = /*rename:ErrNotDone:ErrSkipSync*/ errors.New("skip this sync")
 
-// ErrPower makes an operation fail because the power does. It differs from any
-// other error in a sync alone: what was written before is not forgotten, the
-// crash that follows may keep any part of it.
-var ErrPower = errors.New("the power has failed")
+// ErrPower, returned by a fault function, fails an operation because of a power failure.
+// Unlike other sync errors it does not discard unsynced data, so the following crash may
+// preserve some of it.
+var ErrPower = errors.New("power failure")
 
-// FailAfter is a fault: so many operations that change something or make it
-// durable are done, and all after them fail with the error.
+// FailAfter returns a fault function that allows the given number of modifying or syncing
+// operations and fails all later ones with err.
 func FailAfter(operations int, err error) func(Op) error {
 	return func(op Op) error {
 		if op.Kind == Open || op.Kind == Read {
@@ -49,24 +49,24 @@ func FailAfter(operations int, err error) func(Op) error {
 	}
 }
 
-// Short makes a write take its first Bytes only and then fail with Err.
-type Short struct {
+// ShortWrite, returned by a fault function, makes a write stop after Bytes bytes and fail
+// with Err.
+type ShortWrite struct {
 	Bytes int
 	Err   error
 }
 
-func (s *Short) Error() string { return s.Err.Error() }
+func (s *ShortWrite) Error() string { return s.Err.Error() }
 
-// Unwrap gives Err.
-func (s *Short) Unwrap() error { return s.Err }
+// Unwrap returns Err.
+func (s *ShortWrite) Unwrap() error { return s.Err }
 
-// Fault has every operation asked about before it is done: an error is what
-// it answers, instead of being done. Nil: no faults. The function is called
-// with the disk locked and must not call it.
+// Fault sets a function that is called before each operation; nil removes it. If it
+// returns an error, the operation fails. It runs with the disk locked and must not use
+// the disk.
 //
-// After a sync that failed, the file looks as before, but what was not durable
-// never will be unless it is written again: so does Linux, and a program that
-// tries the sync again believes what is not so.
+// As on Linux, after a failed sync the unsynced data stays visible but never becomes
+// durable, even if a later sync succeeds.
 func (d *Disk) Fault(fault func(Op) error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

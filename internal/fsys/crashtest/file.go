@@ -8,18 +8,18 @@ import (
 	"syscall"
 )
 
-// node is what is in a file.
+// node is the content of a file.
 type node struct {
-	now     []byte // as a program sees it
-	safe    []byte // as a crash leaves it
+	current []byte // visible content
+	durable []byte // content that survives a crash
 	changes []change
 }
 
-// change is a write or, without data, a new length.
+// change is a write or, if data is nil, a truncation to off.
 type change struct {
-	clock int
-	off   int64
-	data  []byte
+	seq  int
+	off  int64
+	data []byte
 }
 
 func (c change) apply(b []byte) []byte {
@@ -35,10 +35,10 @@ func (c change) apply(b []byte) []byte {
 
 func resize(b []byte, n int64) []byte {
 	if n <= int64(cap(b)) {
-		have := int64(len(b))
+		oldLen := int64(len(b))
 		b = b[:n]
-		if n > have {
-			clear(b[have:])
+		if n > oldLen {
+			clear(b[oldLen:])
 		}
 		return b
 	}
@@ -47,59 +47,60 @@ func resize(b []byte, n int64) []byte {
 	return larger
 }
 
-func (n *node) change(c change) {
-	n.now = c.apply(n.now)
+func (n *node) record(c change) {
+	n.current = c.apply(n.current)
 	n.changes = append(n.changes, c)
 }
 
-// settle makes everything durable.
-func (n *node) settle() {
+// sync makes all changes durable.
+func (n *node) sync() {
 	for _, c := range n.changes {
-		n.safe = c.apply(n.safe)
+		n.durable = c.apply(n.durable)
 	}
 	n.changes = nil
 }
 
 type file struct {
-	disk   *Disk
-	life   int
-	name   string
-	node   *node
-	write  bool
-	closed bool
+	disk       *Disk
+	generation int
+	name       string
+	node       *node
+	write      bool
+	closed     bool
 }
 
-// enter locks the disk and looks whether the file may be used.
-func (f *file) enter(op Op) error {
+// lockAndCheck locks the disk and checks that op may proceed. The caller must unlock,
+// also after an error.
+func (f *file) lockAndCheck(op Op) error {
 	f.disk.mu.Lock()
 	op.Name = f.name
 	switch {
-	case f.life != f.disk.life:
-		return f.failed(op, ErrCrashed)
+	case f.generation != f.disk.generation:
+		return f.pathError(op, ErrCrashed)
 	case f.closed:
-		return f.failed(op, fs.ErrClosed)
+		return f.pathError(op, fs.ErrClosed)
 	case !f.write && (op.Kind == Write || op.Kind == Truncate):
-		return f.failed(op, fs.ErrPermission)
+		return f.pathError(op, fs.ErrPermission)
 	}
-	if err := f.disk.ask(op); err != nil {
-		return f.failed(op, err)
+	if err := f.disk.injectFault(op); err != nil {
+		return f.pathError(op, err)
 	}
 	return nil
 }
 
-func (f *file) failed(op Op, err error) error {
+func (f *file) pathError(op Op, err error) error {
 	return &fs.PathError{Op: string(op.Kind), Path: f.name, Err: err}
 }
 
 func (f *file) ReadAt(b []byte, off int64) (int, error) {
-	err := f.enter(Op{Kind: Read, Offset: off, Bytes: len(b)})
+	err := f.lockAndCheck(Op{Kind: Read, Offset: off, Bytes: len(b)})
 	defer f.disk.mu.Unlock()
 	if err != nil {
 		return 0, err
 	}
 	n := 0
-	if off < int64(len(f.node.now)) {
-		n = copy(b, f.node.now[off:])
+	if off < int64(len(f.node.current)) {
+		n = copy(b, f.node.current[off:])
 	}
 	if n < len(b) {
 		return n, io.EOF
@@ -109,47 +110,47 @@ func (f *file) ReadAt(b []byte, off int64) (int, error) {
 
 func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	op := Op{Kind: Write, Offset: off, Bytes: len(b)}
-	err := f.enter(op)
+	err := f.lockAndCheck(op)
 	defer f.disk.mu.Unlock()
 	n := len(b)
-	var short *Short
+	var short *ShortWrite
 	switch {
 	case errors.As(err, &short):
 		n = min(n, short.Bytes)
 	case err != nil:
 		return 0, err
 	}
-	if room := f.room(off); int64(n) > room {
-		n = int(room)
-		err = f.failed(op, syscall.ENOSPC)
+	if avail := f.available(off); int64(n) > avail {
+		n = int(avail)
+		err = f.pathError(op, syscall.ENOSPC)
 	}
 	if n > 0 {
-		f.node.change(change{clock: f.disk.tick(), off: off, data: bytes.Clone(b[:n])})
+		f.node.record(change{seq: f.disk.nextSeq(), off: off, data: bytes.Clone(b[:n])})
 	}
 	return n, err
 }
 
-// room gives how many bytes can be written at an offset.
-func (f *file) room(off int64) int64 {
+// available returns the number of bytes that can be written at off.
+func (f *file) available(off int64) int64 {
 	if f.disk.limit == 0 {
 		return 1<<63 - 1
 	}
-	within := int64(len(f.node.now)) - off
+	within := int64(len(f.node.current)) - off
 	return max(0, within, within+f.disk.limit-f.disk.used())
 }
 
 func (f *file) Truncate(size int64) error {
-	err := f.enter(Op{Kind: Truncate, Offset: size})
+	err := f.lockAndCheck(Op{Kind: Truncate, Offset: size})
 	defer f.disk.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	f.node.change(change{clock: f.disk.tick(), off: size})
+	f.node.record(change{seq: f.disk.nextSeq(), off: size})
 	return nil
 }
 
 func (f *file) Sync() error {
-	err := f.enter(Op{Kind: Sync})
+	err := f.lockAndCheck(Op{Kind: Sync})
 	defer f.disk.mu.Unlock()
 	switch {
 	case errors.Is(err, ErrNotDone):
@@ -160,24 +161,24 @@ func (f *file) Sync() error {
 		f.node.changes = nil
 		return err
 	}
-	f.node.settle()
+	f.node.sync()
 	return nil
 }
 
 func (f *file) Size() (int64, error) {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
-	if f.life != f.disk.life {
-		return 0, f.failed(Op{Kind: "size"}, ErrCrashed)
+	if f.generation != f.disk.generation {
+		return 0, f.pathError(Op{Kind: "size"}, ErrCrashed)
 	}
-	return int64(len(f.node.now)), nil
+	return int64(len(f.node.current)), nil
 }
 
 func (f *file) Close() error {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
 	if f.closed {
-		return f.failed(Op{Kind: "close"}, fs.ErrClosed)
+		return f.pathError(Op{Kind: "close"}, fs.ErrClosed)
 	}
 	f.closed = true
 	return nil

@@ -2,4 +2,4 @@
 
 package fastexit
 
-func atOnce(int) {}
+func rawExit(int) {}

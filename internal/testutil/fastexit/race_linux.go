@@ -4,7 +4,7 @@ package fastexit
 
 import "syscall"
 
-// atOnce goes past the detector's own exit.
-func atOnce(status int) {
+// rawExit bypasses the race detector's exit hook.
+func rawExit(status int) {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_EXIT_GROUP, uintptr(status), 0, 0)
 }

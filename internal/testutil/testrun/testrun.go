@@ -1,15 +1,15 @@
-// Package testrun sets the random seed and the number of repetitions of tests,
-// and caches their fixtures.
+// Package testrun sets the random seed and the number of repetitions of tests, and caches
+// their fixtures.
 //
-// By default the seed is fixed and repetitions are few, so a commit always runs
-// the same inputs. .ci/nightly sets two environment variables:
+// By default the seed is fixed and repetitions are few, so a commit always runs the same
+// inputs. .ci/nightly sets two environment variables:
 //
 //	MQHK_NIGHTLY=1  run all repetitions
 //	MQHK_SEED=N     use the seed N, a positive integer
 //
-// Importing the package also seeds rapid. Every package with property tests
-// must import it; internal/house checks that. On Linux, importing it sets defaults
-// for TMPDIR and GOGC that make tests faster.
+// Importing the package also seeds rapid, so every package with property tests must
+// import it. On Linux, importing it sets defaults for TMPDIR and GOGC that make tests
+// faster.
 package testrun
 
 import (

@@ -1,7 +1,9 @@
 package testrun
 
 import (
+	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -28,5 +30,21 @@ func TestEnvironment(t *testing.T) {
 	t.Setenv("MQHK_SEED", "2")
 	if !Pick(false, true) || Rand(0).Uint64() == fixed {
 		t.Error("MQHK_NIGHTLY or MQHK_SEED has no effect")
+	}
+}
+
+// A package that uses rapid without this package would test random inputs in CI.
+func TestEveryUserOfRapidIsSeeded(t *testing.T) {
+	const format = `{{.ImportPath}} {{join .TestImports " "}} {{join .XTestImports " "}}`
+	out, err := exec.Command("go", "list", "-f", format, "github.com/mqhk/mqhk/...").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(out)) {
+		paths := strings.Fields(line)
+		if slices.Contains(paths, "pgregory.net/rapid") &&
+			!slices.Contains(paths, "github.com/mqhk/mqhk/internal/testutil/testrun") {
+			t.Errorf("the tests of %s import rapid but not testrun", paths[0])
+		}
 	}
 }

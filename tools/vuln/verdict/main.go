@@ -1,10 +1,8 @@
-// Command verdict reads what govulncheck -format json prints and decides
-// whether a submission may pass.
+// Command verdict reads the output of govulncheck -format json and exits with status 1 if
+// the program calls vulnerable code.
 //
-// A vulnerability that this program reaches fails it, with one exception: if
-// it lies in Go's own standard library and a newer Go mends it, nothing in
-// this repository can. It is listed, so that whoever builds a release sees
-// which Go to build it with.
+// A vulnerability in the standard library that a newer Go release fixes is only listed,
+// because no change in this repository can fix it.
 package main
 
 import (
@@ -18,7 +16,7 @@ import (
 )
 
 func main() {
-	failed, err := judge(os.Stdin, os.Stdout)
+	failed, err := evaluate(os.Stdin, os.Stdout)
 	switch {
 	case err != nil:
 		fmt.Fprintln(os.Stderr, "verdict:", err)
@@ -28,7 +26,7 @@ func main() {
 	}
 }
 
-// message is the part of govulncheck's stream (protocol v1.0.0) that counts.
+// message is the relevant part of a govulncheck message (protocol v1.0.0).
 type message struct {
 	Config *struct {
 		GoVersion string `json:"go_version"`
@@ -59,31 +57,30 @@ type frame struct {
 	} `json:"position"`
 }
 
-// errNoScan says that the stream does not begin as a scan does: an empty
-// stream must not pass for a clean one.
-var errNoScan = errors.New("the input is no govulncheck scan")
+// errNoScan keeps empty input from passing as a clean scan.
+var errNoScan = errors.New("the input is not a govulncheck scan")
 
-// judge prints each vulnerability that is reached, once, and tells whether
-// one of them is ours to mend.
-func judge(in io.Reader, out io.Writer) (failed bool, err error) {
+// evaluate prints each reachable vulnerability once and reports whether any must be fixed
+// in this repository.
+func evaluate(in io.Reader, out io.Writer) (failed bool, err error) {
 	reached, summaries, goVersion, err := read(in)
 	if err != nil {
 		return false, err
 	}
-	ours := 0
+	toFix := 0
 	for _, id := range slices.Sorted(maps.Keys(reached)) {
 		f := reached[id]
-		word := "FAIL"
-		if f.onlyGoMends() {
-			word = "note"
+		label := "FAIL"
+		if f.fixedByGoRelease() {
+			label = "note"
 		} else {
-			ours++
+			toFix++
 		}
-		fmt.Fprintf(out, "%s %s: %s\n     %s\n     reached from %s\n", word, id, summaries[id], f.remedy(), f.reachedFrom())
+		fmt.Fprintf(out, "%s %s: %s\n     %s\n     reached from %s\n", label, id, summaries[id], f.remedy(), f.reachedFrom())
 	}
-	fmt.Fprintf(out, "vulnerabilities reached: %d (%d to mend here, %d mended only by a Go newer than %s)\n",
-		len(reached), ours, len(reached)-ours, goVersion)
-	return ours > 0, nil
+	fmt.Fprintf(out, "vulnerabilities reached: %d (%d to fix here, %d fixed only by a Go newer than %s)\n",
+		len(reached), toFix, len(reached)-toFix, goVersion)
+	return toFix > 0, nil
 }
 
 func read(in io.Reader) (reached map[string]finding, summaries map[string]string, goVersion string, err error) {
@@ -113,18 +110,20 @@ func read(in io.Reader) (reached map[string]finding, summaries map[string]string
 	}
 }
 
-// called tells a finding at symbol level from one that says only that a
-// module is required or a package imported: those name no function.
+// called reports whether the vulnerable function is called, as opposed to its module
+// being required or its package imported.
 func (f finding) called() bool { return len(f.Trace) > 0 && f.Trace[0].Function != "" }
 
-func (f finding) onlyGoMends() bool { return f.Trace[0].Module == "stdlib" && f.FixedVersion != "" }
+func (f finding) fixedByGoRelease() bool {
+	return f.Trace[0].Module == "stdlib" && f.FixedVersion != ""
+}
 
 func (f finding) remedy() string {
-	at := f.Trace[0]
+	vuln := f.Trace[0]
 	if f.FixedVersion == "" {
-		return fmt.Sprintf("%s %s: no version mends it", at.Module, at.Version)
+		return fmt.Sprintf("%s %s: no fixed version", vuln.Module, vuln.Version)
 	}
-	return fmt.Sprintf("%s %s: mended in %s", at.Module, at.Version, f.FixedVersion)
+	return fmt.Sprintf("%s %s: fixed in %s", vuln.Module, vuln.Version, f.FixedVersion)
 }
 
 func (f finding) reachedFrom() string {

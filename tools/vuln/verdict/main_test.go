@@ -18,52 +18,52 @@ const (
 	library = `{"finding":{"osv":"GO-2026-6809","fixed_version":"v1.26.10","trace":[
 		{"module":"stdlib","version":"v1.26.8","package":"crypto/x509","function":"Verify","receiver":"*Certificate"},
 		{"module":"github.com/mqhk/mqhk","package":"github.com/mqhk/mqhk/agent/pluginhost","function":"dial","receiver":"process"}]}}`
-	unmended = `{"finding":{"osv":"GO-2026-6809","trace":[
+	unfixed = `{"finding":{"osv":"GO-2026-6809","trace":[
 		{"module":"stdlib","version":"v1.26.8","package":"crypto/x509","function":"Verify"},
 		{"module":"github.com/mqhk/mqhk","package":"m","function":"f"}]}}`
 )
 
-func TestJudge(t *testing.T) {
+func TestEvaluate(t *testing.T) {
 	cases := []struct {
 		name   string
 		stream []string
 		failed bool
-		want   string // part of what is printed
+		want   string // substring of the output
 	}{
 		{"clean", []string{config}, false, "vulnerabilities reached: 0 "},
 		{"required and imported are not reached", []string{config, osvGRPC, required, imported}, false, "vulnerabilities reached: 0 "},
 		{"a module", []string{config, osvGRPC, required, grpc, grpc}, true,
-			"FAIL GO-2026-4762: Authorization bypass in grpc\n     google.golang.org/grpc v1.61.0: mended in v1.79.3\n" +
+			"FAIL GO-2026-4762: Authorization bypass in grpc\n     google.golang.org/grpc v1.61.0: fixed in v1.79.3\n" +
 				"     reached from github.com/mqhk/mqhk/plugins/serve.Serve (plugins/serve/serve.go:40)\n" +
-				"vulnerabilities reached: 1 (1 to mend here, 0"},
+				"vulnerabilities reached: 1 (1 to fix here, 0"},
 		{"the standard library", []string{config, osvGo, library}, false,
-			"note GO-2026-6809: Distrust compromised intermediates\n     stdlib v1.26.8: mended in v1.26.10\n" +
+			"note GO-2026-6809: Distrust compromised intermediates\n     stdlib v1.26.8: fixed in v1.26.10\n" +
 				"     reached from github.com/mqhk/mqhk/agent/pluginhost.process.dial\n"},
-		{"both", []string{config, osvGo, osvGRPC, library, grpc}, true, "vulnerabilities reached: 2 (1 to mend here, 1"},
-		{"the standard library, never mended", []string{config, osvGo, unmended}, true, "no version mends it"},
+		{"both", []string{config, osvGo, osvGRPC, library, grpc}, true, "vulnerabilities reached: 2 (1 to fix here, 1"},
+		{"the standard library, not fixed", []string{config, osvGo, unfixed}, true, "no fixed version"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			var out strings.Builder
-			failed, err := judge(strings.NewReader(strings.Join(c.stream, "\n")), &out)
+			failed, err := evaluate(strings.NewReader(strings.Join(c.stream, "\n")), &out)
 			if err != nil {
 				t.Fatal(err)
 			}
 			if failed != c.failed || !strings.Contains(out.String(), c.want) {
-				t.Errorf("failed %v, want %v; printed:\n%s\nwant in it:\n%s", failed, c.failed, out.String(), c.want)
+				t.Errorf("failed %v, want %v; output:\n%s\nwant substring:\n%s", failed, c.failed, out.String(), c.want)
 			}
 		})
 	}
 }
 
-func TestJudgeRefusesWhatIsNoScan(t *testing.T) {
+func TestEvaluateRejectsOtherInput(t *testing.T) {
 	for _, text := range []string{"", osvGo} {
-		if _, err := judge(strings.NewReader(text), &strings.Builder{}); !errors.Is(err, errNoScan) {
+		if _, err := evaluate(strings.NewReader(text), &strings.Builder{}); !errors.Is(err, errNoScan) {
 			t.Errorf("%q gave %v, want %v", text, err, errNoScan)
 		}
 	}
 	for _, text := range []string{config + "{", "govulncheck: no such directory"} {
-		if failed, err := judge(strings.NewReader(text), &strings.Builder{}); err == nil || failed {
+		if failed, err := evaluate(strings.NewReader(text), &strings.Builder{}); err == nil || failed {
 			t.Errorf("%q gave %v, %v, want an error", text, failed, err)
 		}
 	}

@@ -46,7 +46,7 @@ func TestFiles(t *testing.T) {
 		t.Errorf("%q, %v", b[:n], err)
 	}
 	if _, err := f.WriteAt(b, 0); err == nil {
-		t.Error("a file that is open for reading was written")
+		t.Error("wrote to a file opened for reading")
 	}
 	must(t, f.Close())
 	f, err = d.OpenWrite("qm/active/b")
@@ -58,19 +58,19 @@ func TestFiles(t *testing.T) {
 	if runtime.GOOS != "windows" {
 		info, err := os.Stat(filepath.Join(root, "qm"))
 		must(t, err)
-		if info.Mode().Perm() != folderMode {
-			t.Errorf("a folder with mode %o", info.Mode().Perm())
+		if info.Mode().Perm() != dirMode {
+			t.Errorf("directory mode is %o", info.Mode().Perm())
 		}
 	}
 }
 
-func TestErrorsSayWhat(t *testing.T) {
+func TestErrorsWrapStandardErrors(t *testing.T) {
 	d := At(t.TempDir())
 	f, err := d.Create("a")
 	must(t, err)
 	must(t, f.Close())
 	if _, err := d.Create("a"); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("made twice: %v", err)
+		t.Errorf("second Create: %v", err)
 	}
 	_, open := d.Open("none")
 	_, openWrite := d.OpenWrite("none")
@@ -85,24 +85,23 @@ func TestErrorsSayWhat(t *testing.T) {
 	}
 }
 
-func TestNamesStayInside(t *testing.T) {
+func TestNamesOutsideRootRejected(t *testing.T) {
 	d := At(t.TempDir())
 	for _, name := range []string{"../a", "/a", "a/../../b", ""} {
 		_, create := d.Create(name)
 		_, list := d.List(name)
 		for _, err := range []error{create, list, d.Remove(name), d.Rename(name, "b"), d.Rename("b", name), d.MkdirAll(name), d.SyncDir(name)} {
 			if err == nil {
-				t.Errorf("%q was taken", name)
+				t.Errorf("%q was accepted", name)
 			}
 		}
 	}
 }
 
-// What is made gets the modes that were asked for, whatever the umask is; the
-// folder itself and those above it stay as they are.
+// The modes apply below the root, regardless of the umask.
 func TestModes(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("modes are those of Unix")
+		t.Skip("Unix permissions")
 	}
 	root := filepath.Join(t.TempDir(), "a", "b")
 	d := AtWith(root, Modes{File: 0o664, Folder: fs.ModeSetgid | 0o777})
@@ -110,7 +109,7 @@ func TestModes(t *testing.T) {
 	must(t, Replace(d, "qm/active/S0000000.LOG", []byte("text")))
 	must(t, Replace(d, "qm/active/S0000000.LOG", []byte("again")))
 	for name, want := range map[string]fs.FileMode{
-		"": fs.ModeDir | folderMode, "..": fs.ModeDir | folderMode,
+		"": fs.ModeDir | dirMode, "..": fs.ModeDir | dirMode,
 		"qm": fs.ModeDir | fs.ModeSetgid | 0o777, "qm/active": fs.ModeDir | fs.ModeSetgid | 0o777,
 		"qm/active/S0000000.LOG": 0o664,
 	} {

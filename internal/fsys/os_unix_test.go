@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// What is no regular file is refused at once, a pipe that nobody reads or writes
-// too; a link is read and never written through.
+// Other file types are rejected without blocking. Symbolic links are followed only for
+// reading.
 func TestOnlyRegularFilesAreOpened(t *testing.T) {
 	root := t.TempDir()
 	d := At(root)
@@ -23,7 +23,7 @@ func TestOnlyRegularFilesAreOpened(t *testing.T) {
 	must(t, os.Mkdir(filepath.Join(root, "folder"), 0o700))
 	must(t, os.Symlink("file", filepath.Join(root, "link")))
 	must(t, os.Symlink("none", filepath.Join(root, "dangling")))
-	t.Chdir(root) // the name of a socket has to be short
+	t.Chdir(root) // socket paths have a short length limit
 	socket, err := (&net.ListenConfig{}).Listen(t.Context(), "unix", "socket")
 	must(t, err)
 	defer socket.Close()
@@ -50,11 +50,11 @@ func TestOnlyRegularFilesAreOpened(t *testing.T) {
 		}()
 		select {
 		case <-done:
-		case <-time.After(time.Minute): // against a hang alone
-			t.Fatalf("opening %s waits", name)
+		case <-time.After(time.Minute):
+			t.Fatalf("opening %s blocks", name)
 		}
 	}
 	if _, err := d.Create("dangling"); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("making a file through a link: %v", err)
+		t.Errorf("Create through a link: %v", err)
 	}
 }

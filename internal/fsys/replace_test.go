@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-func TestReplaceIsWholeOrNotAtAll(t *testing.T) {
+func TestReplace(t *testing.T) {
 	d := fsys.At(t.TempDir())
 	for _, content := range []string{"first", "the second, which is longer", ""} {
 		if err := fsys.Replace(d, "state", []byte(content)); err != nil {
@@ -24,10 +24,10 @@ func TestReplaceIsWholeOrNotAtAll(t *testing.T) {
 	}
 }
 
-func TestReadOnlyChangesNothing(t *testing.T) {
+func TestReadOnly(t *testing.T) {
 	d := fsys.At(t.TempDir())
 	if err := fsys.Replace(d, "a/state", []byte("x")); err == nil {
-		t.Error("a folder that is not there was made")
+		t.Error("Replace succeeded in a missing directory")
 	}
 	if err := errors.Join(d.MkdirAll("a"), fsys.Replace(d, "a/state", []byte("kept"))); err != nil {
 		t.Fatal(err)
@@ -39,14 +39,14 @@ func TestReadOnlyChangesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, at := f.WriteAt([]byte("y"), 0)
-	for what, err := range map[string]error{
-		"create": create, "open for writing": write, "write": at, "truncate": f.Truncate(0), "sync": f.Sync(),
+	_, writeAt := f.WriteAt([]byte("y"), 0)
+	for op, err := range map[string]error{
+		"create": create, "open for writing": write, "write": writeAt, "truncate": f.Truncate(0), "sync": f.Sync(),
 		"rename": r.Rename("a/state", "b"), "remove": r.Remove("a/state"), "make folder": r.MkdirAll("c"), "sync folder": r.SyncDir("a"),
 		"replace": fsys.Replace(r, "a/state", []byte("z")),
 	} {
 		if !errors.Is(err, fsys.ErrReadOnly) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: %v", op, err)
 		}
 	}
 	if err := f.Close(); err != nil {
@@ -57,8 +57,7 @@ func TestReadOnlyChangesNothing(t *testing.T) {
 	}
 }
 
-// A crash of the system at any operation leaves the old content or the new.
-func TestReplaceSurvivesACrashAnywhere(t *testing.T) {
+func TestReplaceIsAtomicAcrossCrashes(t *testing.T) {
 	for stop := 0; ; stop++ {
 		d := crashtest.New()
 		if err := fsys.Replace(d, "state", []byte("old")); err != nil {
@@ -87,9 +86,7 @@ func TestReplaceSurvivesACrashAnywhere(t *testing.T) {
 	}
 }
 
-// Without the sync of the folder the old file may come back, as long as nobody
-// has synced it, and what is there is whole.
-func TestReplaceNoSyncDirLeavesTheNameToTheCaller(t *testing.T) {
+func TestReplaceNoSyncDirNeedsSyncDir(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		d := crashtest.New()
 		if err := errors.Join(fsys.Replace(d, "a/state", []byte("old")), fsys.ReplaceNoSyncDir(d, "a/state", []byte("new"))); err != nil {
@@ -104,7 +101,7 @@ func TestReplaceNoSyncDirLeavesTheNameToTheCaller(t *testing.T) {
 		}
 		d.Crash()
 		if got, err := fsys.ReadAll(d, "a/state"); err != nil || string(got) != want {
-			t.Errorf("folder synced %v: %q, %v", synced, got, err)
+			t.Errorf("directory synced %v: %q, %v", synced, got, err)
 		}
 	}
 }

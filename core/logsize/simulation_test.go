@@ -17,11 +17,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// TestSizeBearsTheLoad: a simulated log of the size that was found is never
-// full under the load it was found for, at its highest rate all the time, with
-// units of work that last as long as the longest one after the other; and no
-// secondary file is begun.
-func TestSizeBearsTheLoad(t *testing.T) {
+// A simulated log of the calculated size never fills and never needs a secondary file,
+// even at a constant peak rate with back-to-back long units of work.
+func TestCalculatedSizeSustainsLoad(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		load := drawLoad(t)
@@ -29,16 +27,15 @@ func TestSizeBearsTheLoad(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := newStation(t, load, size)
+		s := newLogDriver(t, load, size)
 		s.run(t, 3*(load.Longest+s.size.Checkpoint)+2*load.Images)
-		if s.most > size.Primary {
-			t.Errorf("%d extents were needed for a restart, there are %d primary files: %+v", s.most, size.Primary, size)
+		if s.maxRestartExtents > size.Primary {
+			t.Errorf("a restart needed %d extents, but there are %d primary files: %+v", s.maxRestartExtents, size.Primary, size)
 		}
 	})
 }
 
-// drawLoad draws one whose log is small enough to be written: the limits allow
-// files of one page.
+// drawLoad generates a small workload, with limits that allow one-page files.
 func drawLoad(t *rapid.T) logsize.Load {
 	l := logsize.Load{
 		Puts:       float64(rapid.IntRange(1, 20).Draw(t, "puts")),
@@ -61,21 +58,21 @@ func drawLoad(t *rapid.T) logsize.Load {
 	return l
 }
 
-// station writes what a queue manager under the load would.
-type station struct {
-	load  logsize.Load
-	size  logsize.Size
-	over  logsize.Overhead
-	disk  fsys.FS
-	log   *extents.Log
-	w     *wal.Writer
-	unit  wal.LSN // first record of the long unit of work
-	media wal.LSN
-	most  int // extents that a restart needed
+// logDriver writes the records that a queue manager would write under a load.
+type logDriver struct {
+	load              logsize.Load
+	size              logsize.Size
+	overhead          logsize.Overhead
+	disk              fsys.FS
+	log               *extents.Log
+	w                 *wal.Writer
+	unitStart         wal.LSN // first record of the long unit of work
+	media             wal.LSN
+	maxRestartExtents int // most extents that a restart has needed
 }
 
-func newStation(t *rapid.T, load logsize.Load, size logsize.Size) *station {
-	s := &station{load: load, size: size, over: logsize.OverheadOf(load.Release), disk: fsys.NoSync(crashtest.New())}
+func newLogDriver(t *rapid.T, load logsize.Load, size logsize.Size) *logDriver {
+	s := &logDriver{load: load, size: size, overhead: logsize.OverheadOf(load.Release), disk: fsys.NoSync(crashtest.New())}
 	set := extents.Settings{Kind: extents.Circular, Primary: size.Primary, Secondary: size.Secondary, FilePages: size.FilePages, Limits: load.Limits}
 	if load.Linear {
 		set.Kind, set.Management = extents.Linear, extents.Automatic
@@ -89,7 +86,7 @@ func newStation(t *rapid.T, load logsize.Load, size logsize.Size) *station {
 		s.w, err = wal.Create(s.disk, first, s.log.ID(), 0, wal.Options{NoSync: true})
 	}
 	if err == nil {
-		err = s.begun()
+		err = s.registerExtent()
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -98,13 +95,13 @@ func newStation(t *rapid.T, load logsize.Load, size logsize.Size) *station {
 	return s
 }
 
-func (s *station) begun() error {
+func (s *logDriver) registerExtent() error {
 	current, _ := s.w.Current()
 	return s.log.Begun(current)
 }
 
-// write writes a record that takes so many bytes of the log.
-func (s *station) write(t *rapid.T, bytes int64) wal.LSN {
+// write appends a record that uses the given number of log bytes.
+func (s *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
 	payload := make([]byte, max(0, bytes-bytes/512-2*wal.Align))
 	at, err := s.w.Append(payload)
 	if errors.Is(err, wal.ErrFull) {
@@ -113,7 +110,7 @@ func (s *station) write(t *rapid.T, bytes int64) wal.LSN {
 			t.Fatalf("after %d bytes: %v, of size %+v", s.w.End(), nextErr, s.size)
 		}
 		if err = s.w.Rotate(context.Background(), next); err == nil {
-			err = s.begun()
+			err = s.registerExtent()
 		}
 		if err == nil {
 			at, err = s.w.Append(payload)
@@ -125,37 +122,37 @@ func (s *station) write(t *rapid.T, bytes int64) wal.LSN {
 	return at
 }
 
-// put writes a message, a long one in pieces.
-func (s *station) put(t *rapid.T) {
-	left, head := s.load.Length, s.over.Put
-	for left > s.over.Segment {
-		s.write(t, head+s.over.Segment+s.over.PutSegment)
-		left, head = left-s.over.Segment, 0
+// put writes a message, splitting a long one into segments.
+func (s *logDriver) put(t *rapid.T) {
+	left, head := s.load.Length, s.overhead.Put
+	for left > s.overhead.Segment {
+		s.write(t, head+s.overhead.Segment+s.overhead.PutSegment)
+		left, head = left-s.overhead.Segment, 0
 	}
 	if head == 0 {
-		head = s.over.PutSegment
+		head = s.overhead.PutSegment
 	}
 	s.write(t, head+left)
 }
 
-func (s *station) checkpoint(t *rapid.T) {
-	start := s.write(t, s.over.Checkpoint/2)
-	s.write(t, s.over.CheckpointOf(s.active())-s.over.Checkpoint/2)
+func (s *logDriver) checkpoint(t *rapid.T) {
+	start := s.write(t, s.overhead.Checkpoint/2)
+	s.write(t, s.overhead.CheckpointBytes(s.activeUnits())-s.overhead.Checkpoint/2)
 	restart := start
-	if s.unit != 0 {
-		restart = min(restart, s.unit)
+	if s.unitStart != 0 {
+		restart = min(restart, s.unitStart)
 	}
 	if s.media == 0 {
 		s.media = start
 	}
-	s.count()
+	s.trackRestartExtents()
 	if _, err := s.log.Passed(restart, max(s.media, 1)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// count notes how many extents a restart needs just before the mark moves.
-func (s *station) count() {
+// trackRestartExtents updates maxRestartExtents before the restart point advances.
+func (s *logDriver) trackRestartExtents() {
 	restart, _ := s.log.Marks()
 	n := 0
 	for _, segment := range s.log.Segments() {
@@ -164,34 +161,34 @@ func (s *station) count() {
 		}
 		n++
 	}
-	s.most = max(s.most, n)
+	s.maxRestartExtents = max(s.maxRestartExtents, n)
 }
 
-func (s *station) active() int64 { return int64(math.Ceil(s.load.Units*s.load.Burst)) + 1 }
+func (s *logDriver) activeUnits() int64 { return int64(math.Ceil(s.load.Units*s.load.Burst)) + 1 }
 
-// image writes one of all queues, in pieces.
-func (s *station) image(t *rapid.T) {
-	bytes := s.load.Depth * (s.over.Put + s.load.Length)
-	s.media = s.write(t, s.over.Image)
-	for ; bytes > 0; bytes -= s.over.ImagePart {
-		s.write(t, min(bytes, s.over.ImagePart)+s.over.ImageSegment)
+// image writes a media image of all queues.
+func (s *logDriver) image(t *rapid.T) {
+	bytes := s.load.Depth * (s.overhead.Put + s.load.Length)
+	s.media = s.write(t, s.overhead.Image)
+	for ; bytes > 0; bytes -= s.overhead.ImagePart {
+		s.write(t, min(bytes, s.overhead.ImagePart)+s.overhead.ImageSegment)
 	}
 }
 
-// run lets time pass, a tenth of a second at a time.
-func (s *station) run(t *rapid.T, d time.Duration) {
+// run simulates the load for d.
+func (s *logDriver) run(t *rapid.T, d time.Duration) {
 	const step = 100 * time.Millisecond
 	var puts, gets, units, backouts float64
 	for at := time.Duration(0); at < d; at += step {
 		if every := max(step, s.load.Longest); at%every == 0 {
-			s.unit = s.w.End()
+			s.unitStart = s.w.End()
 		}
-		each(&puts, s.load.Puts*s.load.Burst*step.Seconds(), func() { s.put(t) })
-		each(&gets, s.load.Gets*s.load.Burst*step.Seconds(), func() { s.write(t, s.over.Get) })
-		each(&units, s.load.Units*s.load.Burst*step.Seconds(), func() { s.write(t, s.over.Commit) })
-		each(&backouts, s.load.Backouts*s.load.Burst*step.Seconds(), func() {
+		runDue(&puts, s.load.Puts*s.load.Burst*step.Seconds(), func() { s.put(t) })
+		runDue(&gets, s.load.Gets*s.load.Burst*step.Seconds(), func() { s.write(t, s.overhead.Get) })
+		runDue(&units, s.load.Units*s.load.Burst*step.Seconds(), func() { s.write(t, s.overhead.Commit) })
+		runDue(&backouts, s.load.Backouts*s.load.Burst*step.Seconds(), func() {
 			undone := (s.load.Puts + s.load.Gets) / (s.load.Units + s.load.Backouts)
-			s.write(t, s.over.Backout+int64(float64(s.over.BackoutEach)*undone))
+			s.write(t, s.overhead.Backout+int64(float64(s.overhead.BackoutEach)*undone))
 		})
 		if s.load.Linear && s.load.Images > 0 && at%s.load.Images == 0 {
 			s.image(t)
@@ -202,8 +199,8 @@ func (s *station) run(t *rapid.T, d time.Duration) {
 	}
 }
 
-// each does something as often as has come due.
-func each(due *float64, more float64, do func()) {
+// runDue adds more to *due and calls do once for each whole unit.
+func runDue(due *float64, more float64, do func()) {
 	for *due += more; *due >= 1; *due-- {
 		do()
 	}

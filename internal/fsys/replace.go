@@ -8,36 +8,34 @@ import (
 	"path"
 )
 
-// NewSuffix is what the name of a file ends with until it is whole. A crash may
-// leave a file with such a name; who keeps a folder tidy removes it.
-const NewSuffix = ".new"
+// TempSuffix marks a file that is still being written. A crash may leave such a file; the
+// directory's owner should remove it.
+const NewSuffix = /*rename:NewSuffix:TempSuffix*/ ".new"
 
-// Replace gives a file a new content, durably and as a whole: after a crash it
-// has the old content or the new one. What an earlier crash left of a
-// replacement is overwritten.
+// Replace atomically and durably replaces a file's content. After a crash the file has
+// either the old or the new content.
 func Replace(d FS, name string, content []byte) error {
 	err := replace(d, name, content, true)
 	if err == nil {
 		err = d.SyncDir(path.Dir(name))
 	}
-	return replacing(name, err)
+	return wrapReplaceError(name, err)
 }
 
-// ReplaceNoSyncDir is Replace without the sync of the folder, for who replaces
-// several files and syncs the folder once behind them: the content is on the
-// disk, but until a [FS.SyncDir] of the folder has returned nil a crash may
-// bring the old file back, whatever it leaves of other names.
+// ReplaceNoSyncDir is like [Replace] but does not sync the directory, so that a caller
+// can replace several files and call [FS.SyncDir] once. Until then, a crash may restore
+// the old content of any of them.
 func ReplaceNoSyncDir(d FS, name string, content []byte) error {
-	return replacing(name, replace(d, name, content, true))
+	return wrapReplaceError(name, replace(d, name, content, true))
 }
 
-// ReplaceNoSync is Replace without any sync, for rehearsals: whole if the
-// process ends at any point, not if the system does.
+// ReplaceNoSync is like [Replace] but never syncs. It is atomic if the process dies, but
+// not if the system crashes.
 func ReplaceNoSync(d FS, name string, content []byte) error {
-	return replacing(name, replace(d, name, content, false))
+	return wrapReplaceError(name, replace(d, name, content, false))
 }
 
-func replacing(name string, err error) error {
+func wrapReplaceError(name string, err error) error {
 	if err != nil {
 		return fmt.Errorf("replacing %s: %w", name, err)
 	}
@@ -62,7 +60,7 @@ func replace(d FS, name string, content []byte, sync bool) error {
 	return d.Rename(name+NewSuffix, name)
 }
 
-// ReadAll gives the content of a file.
+// ReadAll returns the content of a file.
 func ReadAll(d FS, name string) ([]byte, error) {
 	f, err := d.Open(name)
 	if err != nil {

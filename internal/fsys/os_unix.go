@@ -1,0 +1,31 @@
+//go:build unix
+
+package fsys
+
+import (
+	"errors"
+	"os"
+	"runtime"
+	"syscall"
+)
+
+func syncDir(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	err = f.Sync()
+	// AIX rejects fsync on a descriptor that is not open for writing, which a directory
+	// never is. There is no alternative, so ignore the error, as PostgreSQL's fsync_fname
+	// does.
+	if runtime.GOOS == "aix" && (errors.Is(err, syscall.EBADF) || errors.Is(err, syscall.EINVAL)) {
+		return nil
+	}
+	return err
+}
+
+const (
+	noFollow = syscall.O_NOFOLLOW
+	nonBlock = syscall.O_NONBLOCK // no effect on regular files
+)
