@@ -6,29 +6,27 @@ import (
 	"strings"
 )
 
-// Extents are numbered 0 to 9,999,999, and after the last comes the first again
-// ("Determining superfluous log files"). So no extent is older than another as
-// such: only their distance says so, and the way around is long.
+// Extent numbers run from 0 to 9,999,999 and then wrap around (IBM topic "Determining
+// superfluous log files"). Compare them with [ExtentDistance], never directly.
 const (
-	ExtentNumbers = 10_000_000
-	ExtentHalfWay = ExtentNumbers / 2
+	ExtentNumbers = /*rename:ExtentNumbers:ExtentNumberCount*/ 10_000_000
+	ExtentHalfWay = /*rename:ExtentHalfWay:ExtentHalfRange*/ ExtentNumbers / 2
 )
 
-// ExtentKind tells what the first letter of an extent's name says.
+// ExtentKind is the first letter of an extent name.
 type ExtentKind byte
 
-// The kinds of extents.
+// Extent kinds.
 const (
-	LogExtent   ExtentKind = 'S' // holds log data, or is formatted to
-	ReuseExtent ExtentKind = 'R' // emptied, waits to be renamed to an S
+	LogExtent   ExtentKind = 'S' // holds log data, or is formatted to receive it
+	ReuseExtent ExtentKind = 'R' // empty, waiting to be renamed to a log extent
 )
 
-// ParseExtent reads the name of an extent, S0000123.LOG or R0000123.LOG.
-// Windows does not tell capitals apart, and neither is it done here; the name
-// counts as it is listed. Anything else is an error.
+// ParseExtent parses an extent name, S0000123.LOG or R0000123.LOG. It ignores case, as
+// Windows does.
 func ParseExtent(name string) (ExtentKind, int, error) {
 	if len(name) != len("S0000000.LOG") || !strings.EqualFold(name[8:], ".LOG") {
-		return 0, 0, fmt.Errorf("%q is no name of a log extent", name)
+		return 0, 0, fmt.Errorf("%q is not a log extent name", name)
 	}
 	kind := ExtentKind(name[0] &^ 0x20)
 	number := 0
@@ -39,26 +37,25 @@ func ParseExtent(name string) (ExtentKind, int, error) {
 		number = number*10 + int(digit-'0')
 	}
 	if kind != LogExtent && kind != ReuseExtent {
-		return 0, 0, fmt.Errorf("%q is no name of a log extent", name)
+		return 0, 0, fmt.Errorf("%q is not a log extent name", name)
 	}
 	return kind, number, nil
 }
 
-// ExtentName gives the name of the log extent with a number, which may lie
-// beyond either end of the numbers.
+// ExtentName returns the name of the log extent with the given number, which wraps around
+// if it is out of range.
 func ExtentName(number int) string {
 	digits := strconv.Itoa(ExtentNumber(number))
 	return "S0000000"[:8-len(digits)] + digits + ".LOG"
 }
 
-// ExtentNumber brings a number that lies beyond either end back among those that
-// extents have.
-func ExtentNumber(number int) int {
+// WrapExtentNumber wraps number into the range of valid extent numbers.
+func ExtentNumber /*rename:ExtentNumber:WrapExtentNumber*/ (number int) int {
 	return (number%ExtentNumbers + ExtentNumbers) % ExtentNumbers
 }
 
-// ExtentDistance says how many extents b was begun after a: negative when
-// before. It goes the shorter way around.
+// ExtentDistance returns how many extents b comes after a, or a negative number if it
+// comes before. It takes the shorter way around the number range.
 func ExtentDistance(a, b int) int {
 	d := ((b-a)%ExtentNumbers + ExtentNumbers) % ExtentNumbers
 	if d >= ExtentHalfWay {

@@ -21,7 +21,7 @@ func FuzzReadTable(f *testing.F) {
 		if err != nil {
 			return
 		}
-		sameCSV(t, body, table)
+		checkMatchesCSV(t, body, table)
 		last := 0
 		for _, row := range table.Rows() {
 			if row.Line <= last {
@@ -35,14 +35,14 @@ func FuzzReadTable(f *testing.F) {
 	})
 }
 
-// sameCSV compares a table with what encoding/csv reads of it.
-func sameCSV(t *testing.T, body []byte, table *Table) {
+// checkMatchesCSV compares table with the result of encoding/csv.
+func checkMatchesCSV(t *testing.T, body []byte, table *Table) {
 	t.Helper()
 	reader := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(body, byteOrderMark)))
 	reader.TrimLeadingSpace = true
 	all, err := reader.ReadAll()
 	if err != nil {
-		t.Fatalf("it is no CSV: %v", err)
+		t.Fatalf("invalid CSV: %v", err)
 	}
 	var got [][]string
 	for _, row := range table.Rows() {
@@ -71,7 +71,7 @@ func sameCSV(t *testing.T, body []byte, table *Table) {
 	}
 }
 
-func FuzzParseStamp(f *testing.F) {
+func FuzzParseTimestamp(f *testing.F) {
 	for _, text := range []string{"2026-05-27-13.59.00.000000", "20260527140535123", "1260527140535", "19991231235959999", "0000000000000", "2026-05-27T13:59:00,5", ""} {
 		f.Add(text)
 	}
@@ -85,7 +85,7 @@ func FuzzParseStamp(f *testing.F) {
 		}
 		again, err := ParseStamp(stamp.Format("2006-01-02-15.04.05.000000000"))
 		if err != nil || !again.Equal(stamp.Time) {
-			t.Errorf("%q is %v, read again %v, %v", text, stamp.Time, again.Time, err)
+			t.Errorf("%q parsed as %v, but after a round trip as %v, %v", text, stamp.Time, again.Time, err)
 		}
 	})
 }

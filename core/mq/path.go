@@ -8,40 +8,39 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqini"
 )
 
-// windowsDrive begins a path of Windows: a drive, or a share.
-var windowsDrive = regexp.MustCompile(`^([A-Za-z]:|\\\\)`)
+var windowsPathPrefix = regexp.MustCompile(`^([A-Za-z]:|\\\\)`)
 
 // IsWindowsPath reports whether a path starts with a drive letter or a UNC prefix.
-func IsWindowsPath(text string) bool { return windowsDrive.MatchString(text) }
+func IsWindowsPath(text string) bool { return windowsPathPrefix.MatchString(text) }
 
-// CleanPath gives a path without doubled separators and without one at its end.
-// Of Windows only the end is cleaned.
+// CleanPath removes repeated and trailing separators. For a Windows path it removes only
+// trailing ones.
 func CleanPath(text string) string {
 	switch {
 	case text == "":
 		return ""
-	case windowsDrive.MatchString(text):
+	case windowsPathPrefix.MatchString(text):
 		return strings.TrimRight(text, `\/`)
 	}
 	return path.Clean(text)
 }
 
-// SameLogPath tells whether two paths, in any form, name one log.
+// SameLogPath reports whether two paths refer to the same log.
 func SameLogPath(a, b string) bool { return mqini.SameLog(CleanPath(a), CleanPath(b)) }
 
-// JoinPath appends a name to a directory, with the separator that it has.
-func JoinPath(directory, name string) string {
+// JoinPath appends name to directory, using the directory's own separator.
+func JoinPath(dir, name string) string {
 	separator := "/"
-	if windowsDrive.MatchString(directory) {
+	if windowsPathPrefix.MatchString(dir) {
 		separator = `\`
 	}
-	return strings.TrimRight(directory, separator) + separator + name
+	return strings.TrimRight(dir, separator) + separator + name
 }
 
-// SplitPath cuts the last name off a path.
+// SplitPath splits a path into its parent directory and last element.
 func SplitPath(text string) (parent, name string) {
 	separators := "/"
-	if windowsDrive.MatchString(text) {
+	if windowsPathPrefix.MatchString(text) {
 		separators = `\/`
 	}
 	at := strings.LastIndexAny(text, separators)

@@ -5,27 +5,27 @@ import (
 	"time"
 )
 
-// Pick says which samples of a kind are wanted.
-type Pick string
+// Selector chooses which samples of a kind a [Selection] returns.
+type Pick /*rename:Pick:Selector*/ string
 
-// The picks. A series is the samples of one kind, LIBRARY and SEGMENT.
+// Selectors. A series is the set of samples with the same KIND, LIBRARY and SEGMENT.
 const (
-	PickAll     Pick = "all"     // all of every series
-	PickOf      Pick = "of"      // all of one series
-	PickLargest Pick = "largest" // of every series one with the largest value
-	PickBefore  Pick = "before"  // of every series the last before a moment
+	PickAll/*rename:PickAll:SelectAll*/ Pick             = "all"     // all samples of every series
+	PickOf/*rename:PickOf:SelectSeries*/ Pick            = "of"      // all samples of one series
+	PickLargest/*rename:PickLargest:SelectLargest*/ Pick = "largest" // the largest sample of every series
+	PickBefore/*rename:PickBefore:SelectBefore*/ Pick    = "before"  // the last sample of every series before a given time
 )
 
-// Selection names a part of what runs have measured. The whole HISTORY of a large
-// group has millions of rows, of which a plan looks at few.
+// Selection identifies a subset of the samples that earlier runs recorded. The full
+// HISTORY of a large group has millions of rows, and a plan needs few of them.
 type Selection struct {
-	Kind             string // as in the column KIND
-	Pick             Pick
-	Library, Segment string    // of PickOf; either may be empty, none has a blank or a slash
-	Before           time.Time // of PickBefore
+	Kind string // as in the column KIND
+	Pick/*rename:Pick:Selector*/ Pick
+	Library, Segment string    // for SelectSeries; may be empty, must not contain a blank or slash
+	Before           time.Time // for SelectBefore
 }
 
-// String gives the word that stands for the selection in a question.
+// String formats the selection as one word of a query.
 func (s Selection) String() string {
 	word := s.Kind + ":" + string(s.Pick)
 	switch s.Pick {
@@ -38,33 +38,33 @@ func (s Selection) String() string {
 	}
 }
 
-const samplesWord = "samples"
+const samplesKeyword = "samples"
 
-// SamplesQuestion gives the text that asks HISTORY for parts of what [SegmentsQuestion]
-// gives (docs/transcript.md). The answer has the rows of each selection, in any order.
-// Where a transcript is played or recorded it has all rows of their kinds, and maybe
-// others: who asks takes those that it needs.
-func SamplesQuestion(parts ...Selection) string {
-	words := []string{samplesWord}
+// SamplesQuery returns the text of a HISTORY query for the selected samples
+// (docs/transcript.md). The response has the rows of each selection in any order. A
+// response that is replayed from or recorded to a transcript may have other rows too, so
+// callers must filter it.
+func SamplesQuestion /*rename:SamplesQuestion:SamplesQuery*/ (parts ...Selection) string {
+	words := []string{samplesKeyword}
 	for _, s := range parts {
 		words = append(words, s.String())
 	}
 	return strings.Join(words, " ")
 }
 
-// Selections gives the parts that a [SamplesQuestion] names, kinds in small letters and
-// names in capitals; none where the question is another, or can't be read.
+// Selections parses a [SamplesQuery], with kinds in lower case and names in upper case.
+// It returns nil for any other or malformed query.
 func (q Question) Selections() []Selection {
 	if q.Language != History {
 		return nil
 	}
 	words := strings.Fields(q.Text)
-	if len(words) < 2 || !strings.EqualFold(words[0], samplesWord) {
+	if len(words) < 2 || !strings.EqualFold(words[0], samplesKeyword) {
 		return nil
 	}
 	var parts []Selection
 	for _, word := range words[1:] {
-		s, ok := selectionOf(word)
+		s, ok := parseSelection(word)
 		if !ok {
 			return nil
 		}
@@ -73,19 +73,19 @@ func (q Question) Selections() []Selection {
 	return parts
 }
 
-func selectionOf(word string) (s Selection, ok bool) {
+func parseSelection(word string) (s Selection, ok bool) {
 	kind, rest, _ := strings.Cut(word, ":")
-	pick, argument, has := strings.Cut(rest, ":")
-	s.Kind, s.Pick = strings.ToLower(kind), Pick(strings.ToLower(pick))
+	selector, argument, hasArgument := strings.Cut(rest, ":")
+	s.Kind, s.Pick = strings.ToLower(kind), Pick(strings.ToLower(selector))
 	switch s.Pick {
 	case PickAll, PickLargest:
-		ok = !has
+		ok = !hasArgument
 	case PickOf:
 		s.Library, s.Segment, ok = strings.Cut(strings.ToUpper(argument), "/")
 	case PickBefore:
 		var err error
 		s.Before, err = time.Parse(time.RFC3339Nano, strings.ToUpper(argument))
-		year := s.Before.UTC().Year() // which an offset may take beyond four digits
+		year := s.Before.UTC().Year() // an offset can move the year beyond four digits
 		ok = err == nil && year >= 0 && year <= 9999
 	}
 	return s, ok && kind != ""

@@ -1,53 +1,56 @@
 package mq
 
 import (
+	"bytes"
+	"encoding/csv"
+	"errors"
 	"fmt"
+	"io"
 	"iter"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
-// Table is the answer to an SQL question: CSV with a header of column names,
-// in any order, more or fewer than were expected.
+// Table is the response to an SQL query: CSV with a header row. Columns may come in any
+// order, and there may be more or fewer than expected.
 type Table struct {
 	columns map[string]int
-	rows    []tableRow
-	text    []byte     // of the answer, where no cell is quoted
-	quoted  [][]string // the cells of each row, where one may be
+	rows    []rowPosition
+	text    []byte     // the response, if it has no quoted cells
+	quoted  [][]string // the cells of each row, otherwise
 }
 
-// tableRow is where a row stands.
-type tableRow struct {
-	at   int // in the text
-	line int // in the answer, from 1
+type rowPosition struct {
+	offset int // in Table.text
+	line   int // 1-based
 }
 
 // Row is one row of a table.
 type Row struct {
 	table *Table
 	index int
-	Line  int // in the answer, from 1
+	Line  int // 1-based line in the response
 }
 
-// Cells gives the line of every row and its cells in the columns, as [Row.Text]
-// gives them. The slice is the next row's too. It is for answers with very many
-// rows.
+// Cells yields each row's line number and its cells in the given columns, as [Row.Text]
+// returns them. It is meant for very large tables and reuses the slice between rows.
 func (t *Table) Cells(columns ...string) iter.Seq2[int, []string] {
-	at := make([]int, len(columns))
+	indexes := make([]int, len(columns))
 	for i, column := range columns {
-		at[i] = -1
+		indexes[i] = -1
 		if found, ok := t.column(column); ok {
-			at[i] = found
+			indexes[i] = found
 		}
 	}
 	return func(yield func(int, []string) bool) {
 		all, cells := make([]string, 0, len(t.columns)), make([]string, len(columns))
 		for i, row := range t.rows {
-			all = t.all(i, all[:0])
-			for k, column := range at {
+			all = t.splitRow(i, all[:0])
+			for k, column := range indexes {
 				cells[k] = ""
 				if column >= 0 {
-					cells[k], _ = given(all[column])
+					cells[k], _ = cellValue(all[column])
 				}
 			}
 			if !yield(row.line, cells) {
@@ -57,13 +60,13 @@ func (t *Table) Cells(columns ...string) iter.Seq2[int, []string] {
 	}
 }
 
-// Has tells whether the table has a column, by its long or its system name.
+// Has reports whether the table has the column, under its long or its system name.
 func (t *Table) Has(column string) bool {
 	_, ok := t.column(column)
 	return ok
 }
 
-// Missing gives those of the columns that the table lacks.
+// Missing returns the given columns that the table lacks.
 func (t *Table) Missing(columns ...string) []string {
 	var missing []string
 	for _, column := range columns {
@@ -74,7 +77,7 @@ func (t *Table) Missing(columns ...string) []string {
 	return missing
 }
 
-// Rows gives all rows, in the order of the answer.
+// Rows returns all rows in response order.
 func (t *Table) Rows() []Row {
 	rows := make([]Row, len(t.rows))
 	for i := range t.rows {
@@ -95,19 +98,19 @@ func (t *Table) column(name string) (int, bool) {
 	return i, ok
 }
 
-// Get gives a cell without surrounding blanks, and false when the table has
-// no such column or the cell is null: empty, NULL, or a lone dash as the
-// interactive SQL of IBM i prints it.
+// Get returns a cell without surrounding blanks. It returns false if the column is
+// missing or the cell is null: empty, NULL, or the single dash that interactive SQL on
+// IBM i prints.
 func (r Row) Get(column string) (string, bool) {
 	i, ok := r.table.column(column)
 	if !ok {
 		return "", false
 	}
-	return given(r.table.cell(r.index, i))
+	return cellValue(r.table.cell(r.index, i))
 }
 
-// given gives what a cell says; false when it is null.
-func given(cell string) (string, bool) {
+// cellValue trims a cell and returns false if it is null.
+func cellValue(cell string) (string, bool) {
 	cell = strings.TrimSpace(cell)
 	if cell == "" || cell == "-" || len(cell) == len("NULL") && strings.EqualFold(cell, "NULL") {
 		return "", false
@@ -115,14 +118,13 @@ func given(cell string) (string, bool) {
 	return cell, true
 }
 
-// Text gives a cell as Get does, or the empty string.
+// Text is like [Row.Get] but returns "" for a null or missing cell.
 func (r Row) Text(column string) string {
 	cell, _ := r.Get(column)
 	return cell
 }
 
-// Raw gives a cell as it stands, blanks included: the substitution data of a
-// message has fixed columns.
+// Raw returns a cell with its trailing blanks, for fixed-width message substitution data.
 func (r Row) Raw(column string) string {
 	if i, ok := r.table.column(column); ok {
 		return r.table.cell(r.index, i)
@@ -130,16 +132,15 @@ func (r Row) Raw(column string) string {
 	return ""
 }
 
-// Is tells whether a cell says the value; a table without the column does
-// not contradict. Answers are not filtered, so who asks takes the rows it
-// asked for.
+// Is reports whether the cell equals value or the table has no such column. Responses are
+// not filtered, so callers use it to select the rows they asked for.
 func (r Row) Is(column, value string) bool {
 	cell, ok := r.Get(column)
 	return !ok && !r.table.Has(column) || cell == value
 }
 
-// systemNames maps the long column names that are used here to the system
-// column names of the same views (Db2 for i services, reference IBM i 3.7).
+// systemNames maps long column names to the system column names of the same Db2 for i
+// views.
 var systemNames = map[string]string{
 	"JOURNAL_NAME":             "JRNNAME",
 	"JOURNAL_LIBRARY":          "SYS_DNAME",
@@ -147,29 +148,134 @@ var systemNames = map[string]string{
 	"JOURNAL_RECEIVER_NAME":    "JRNRCV",
 }
 
-// MissingColumnsError says that an answer lacks columns without which it is of no
-// use.
+// MissingColumnsError means that a response lacks required columns.
 type MissingColumnsError struct{ Columns []string }
 
 func (e *MissingColumnsError) Error() string {
-	return "the answer has no column " + strings.Join(e.Columns, ", ")
+	return "the response has no column " + strings.Join(e.Columns, ", ")
 }
 
-// ReadNumber reads a whole number; 0 when the cell is null or the column is
-// missing. Trailing zeros after a point, as DECIMAL columns print them, are
-// accepted.
+// ReadNumber parses a cell as an unsigned integer. It returns 0 if the cell is null or
+// the column is missing, and accepts the zero fraction that DECIMAL columns print.
 func ReadNumber(row Row, column string) (uint64, error) {
 	text, ok := row.Get(column)
 	if !ok {
 		return 0, nil
 	}
-	whole, fraction, _ := strings.Cut(text, ".")
-	number, err := strconv.ParseUint(whole, 10, 64)
+	integer, fraction, _ := strings.Cut(text, ".")
+	number, err := strconv.ParseUint(integer, 10, 64)
 	if err != nil || strings.Trim(fraction, "0") != "" {
-		return 0, fmt.Errorf("%s: %q is no whole number", column, text)
+		return 0, fmt.Errorf("%s: %q is not an integer", column, text)
 	}
 	return number, nil
 }
 
-// Has reports whether the table of the row has the column.
+// Has reports whether the row's table has the column.
 func (r Row) Has(column string) bool { return r.table.Has(column) }
+
+var byteOrderMark = []byte("\xef\xbb\xbf")
+
+// ReadTable parses a CSV response. It rejects the whole response, naming the line, if the
+// header is missing, a column is unnamed or duplicated, or a row has the wrong number of
+// cells.
+func ReadTable(body []byte) (*Table, error) {
+	body = bytes.TrimPrefix(body, byteOrderMark)
+	reader := csv.NewReader(bytes.NewReader(body))
+	reader.TrimLeadingSpace = true
+	header, err := reader.Read()
+	if errors.Is(err, io.EOF) {
+		return nil, errors.New("the response is empty: no header row")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the header: %w", err)
+	}
+	t := &Table{columns: make(map[string]int, len(header))}
+	for i, name := range header {
+		name = strings.ToUpper(strings.TrimSpace(name))
+		if name == "" {
+			return nil, fmt.Errorf("line 1: column %d has no name", i+1)
+		}
+		if _, duplicate := t.columns[name]; duplicate {
+			return nil, fmt.Errorf("line 1: duplicate column %s", name)
+		}
+		t.columns[name] = i
+	}
+	line, _ := reader.FieldPos(0)
+	if bytes.IndexByte(body, '"') < 0 && t.indexRows(body, int(reader.InputOffset()), line+1) {
+		return t, nil
+	}
+	return t, t.readRows(reader)
+}
+
+// indexRows is the fast path for a response without quotes: it records only where each
+// row starts. It returns false if a row has the wrong number of cells.
+func (t *Table) indexRows(text []byte, from, line int) bool {
+	rows := make([]rowPosition, 0, bytes.Count(text[from:], []byte{'\n'})+1)
+	for ; from < len(text); line++ {
+		row := rowAt(text, from)
+		if len(row) > 0 {
+			if bytes.Count(row, []byte{','}) != len(t.columns)-1 {
+				return false
+			}
+			rows = append(rows, rowPosition{from, line})
+		}
+		end := bytes.IndexByte(text[from:], '\n')
+		if end < 0 {
+			break
+		}
+		from += end + 1
+	}
+	t.text, t.rows = text, rows
+	return true
+}
+
+// rowAt returns the row that starts at offset from, without its line ending.
+func rowAt(text []byte, from int) []byte {
+	row := text[from:]
+	if end := bytes.IndexByte(row, '\n'); end >= 0 {
+		row = row[:end]
+	}
+	return bytes.TrimSuffix(row, []byte{'\r'})
+}
+
+func (t *Table) readRows(reader *csv.Reader) error {
+	for {
+		cells, err := reader.Read()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("reading a row: %w", err)
+		}
+		line, _ := reader.FieldPos(0)
+		t.quoted = append(t.quoted, cells)
+		t.rows = append(t.rows, rowPosition{line: line})
+	}
+}
+
+// cell returns a cell without leading blanks.
+func (t *Table) cell(row, column int) string {
+	if t.quoted != nil {
+		return t.quoted[row][column]
+	}
+	rest := rowAt(t.text, t.rows[row].offset)
+	for range column {
+		rest = rest[bytes.IndexByte(rest, ',')+1:]
+	}
+	cell, _, _ := bytes.Cut(rest, []byte{','})
+	return string(bytes.TrimLeftFunc(cell, unicode.IsSpace))
+}
+
+// splitRow returns the cells of a row, using buf for storage if it can.
+func (t *Table) splitRow(row int, buf []string) []string {
+	if t.quoted != nil {
+		return t.quoted[row]
+	}
+	rest, more := string(rowAt(t.text, t.rows[row].offset)), true
+	for more {
+		var cell string
+		cell, rest, more = strings.Cut(rest, ",")
+		buf = append(buf, cell)
+	}
+	return buf
+}

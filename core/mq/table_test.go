@@ -17,7 +17,7 @@ func TestReadTable(t *testing.T) {
 		{"CRLF", "A,B\r\n1,2\r\n", "1|2@2"},
 		{"other order", "B,A\n2,1\n", "1|2@2"},
 		{"more columns", "A,X,B\n1,x,2\n", "1|2@2"},
-		{"a column fewer", "A\n1\n", "1|@2"},
+		{"missing column", "A\n1\n", "1|@2"},
 		{"lower case and blanks in the header", " a , B\n1,2\n", "1|2@2"},
 		{"quoted, with a comma, a quote and a line end", "A,B\n\"1,\"\"\n1\",2\n3,4\n", "1,\"\n1|2@2 3|4@4"},
 		{"blanks around", "A,B\n 1 ,  2\n", "1|2@2"},
@@ -43,8 +43,8 @@ func TestReadTable(t *testing.T) {
 	}
 }
 
-func TestReadTableWrong(t *testing.T) {
-	tests := []struct{ name, body, names string }{
+func TestReadTableInvalid(t *testing.T) {
+	tests := []struct{ name, body, wantErr string }{
 		{"empty", "", "empty"},
 		{"a byte order mark alone", "\xef\xbb\xbf", "empty"},
 		{"line ends alone", "\n\r\n", "empty"},
@@ -54,12 +54,12 @@ func TestReadTableWrong(t *testing.T) {
 		{"quote never closed", "A,B\n1,\"2\n3,4\n", "line"},
 		{"quote in the middle", "A,B\n1,2\"3\n", "line 2"},
 		{"text behind a quoted cell", "A,B\n1,\"2\"3\n", "line 2"},
-		{"a column twice", "A,B,A\n", "column A stands twice"},
-		{"a column twice in other case", "A,b,B\n", "column B stands twice"},
+		{"a column twice", "A,B,A\n", "duplicate column A"},
+		{"a column twice in other case", "A,b,B\n", "duplicate column B"},
 		{"a column without a name", "A,\n1,2\n", "column 2 has no name"},
 	}
 	for _, test := range tests {
-		if table, err := ReadTable([]byte(test.body)); err == nil || !strings.Contains(err.Error(), test.names) {
+		if table, err := ReadTable([]byte(test.body)); err == nil || !strings.Contains(err.Error(), test.wantErr) {
 			t.Errorf("%s: %v, %v", test.name, table, err)
 		}
 	}
@@ -86,8 +86,8 @@ func TestTableColumns(t *testing.T) {
 	}{
 		{"JOURNAL_LIBRARY", "LIBA", true},
 		{"JOURNAL_LIBRARY", "LIBB", false},
-		{"STATUS", "SAVED", false},    // null says nothing, and is not the value
-		{"JOURNAL_NAME", "AMQ", true}, // not there: does not contradict
+		{"STATUS", "SAVED", false},    // null matches no value
+		{"JOURNAL_NAME", "AMQ", true}, // a missing column matches any value
 	} {
 		if row.Is(c.column, c.value) != c.want {
 			t.Errorf("Is(%s, %s)", c.column, c.value)

@@ -9,49 +9,48 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// Platform is one of the three families that log in their own way.
+// Platform is a family of IBM MQ platforms with its own kind of recovery log.
 type Platform string
 
-// The platforms.
+// Supported platforms.
 const (
 	IBMi           Platform = "ibmi"
 	Multiplatforms Platform = "multiplatforms"
 	ZOS            Platform = "zos"
 )
 
-// ParsePlatform reads one of the three words.
+// ParsePlatform parses a platform name, ignoring case.
 func ParsePlatform(word string) (Platform, error) {
 	switch p := Platform(strings.ToLower(word)); p {
 	case IBMi, Multiplatforms, ZOS:
 		return p, nil
 	default:
-		return "", fmt.Errorf("platform %q is none of ibmi, multiplatforms, zos", word)
+		return "", fmt.Errorf("unknown platform %q; use ibmi, multiplatforms or zos", word)
 	}
 }
 
-// Target is a queue manager, or a queue-sharing group with its members, that
-// tasks work on.
+// Target is the queue manager or queue-sharing group that a task works on.
 type Target struct {
 	Name     string
 	Platform Platform
 	Group    bool     // a queue-sharing group
-	Members  []string // its queue managers; empty for a single one
-	Library  string   // IBM i: the queue manager library; empty: to be learned
-	Zone     string   // Area/City in which the system's local stamps are; empty: not known
-	Backup   string   // of a group: the member that takes the backups of structures; empty: not said
+	Members  []string // queue managers of a group
+	Library  string   // IBM i: the queue manager library; discovered if empty
+	Zone     string   // time zone (Area/City) of the system's local timestamps; empty if unknown
+	Backup   string   // the group member that backs up structures; empty if not configured
 }
 
-// String gives platform/name, as patterns match it.
+// String returns platform/name, the form that patterns match.
 func (t Target) String() string { return string(t.Platform) + "/" + t.Name }
 
-// Owns tells whether a queue manager is the target, or a member of it.
+// Owns reports whether the queue manager is the target or one of its members.
 func (t Target) Owns(queueManager string) bool {
 	return queueManager == t.Name || t.Group && slices.Contains(t.Members, queueManager)
 }
 
-// Piece gives what a platform's people call a log piece: "receiver", "extent",
-// "log data set"; of a platform that is not known "segment".
-func (p Platform) Piece() string {
+// SegmentNoun returns the platform's term for a log segment: "receiver", "extent" or "log
+// data set". For an unknown platform it returns "segment".
+func (p Platform) Piece /*rename:Piece:SegmentNoun*/ () string {
 	switch p {
 	case IBMi:
 		return "receiver"
@@ -64,23 +63,25 @@ func (p Platform) Piece() string {
 	}
 }
 
-// Pieces counts log pieces for people: "1 extent", "3 receivers".
-func (p Platform) Pieces(n int) string { return humanize.Count(n, p.Piece()) }
+// CountSegments formats a number of segments: "1 extent", "3 receivers".
+func (p Platform) Pieces /*rename:Pieces:CountSegments*/ (n int) string {
+	return humanize.Count(n, p.Piece())
+}
 
-// Matches tells whether the target fits one of the patterns platform/name,
-// in which * stands for any run of characters. Only the first slash is a
-// separator: a queue manager name may contain slashes.
+// Matches reports whether the target matches any of the platform/name patterns, in which
+// * matches any sequence of characters. Only the first slash is a separator, because a
+// queue manager name may contain slashes.
 func (t Target) Matches(patterns []string) bool {
 	for _, pattern := range patterns {
-		if ok, err := path.Match(maskName(pattern), maskName(t.String())); err == nil && ok {
+		if ok, err := path.Match(maskSlashes(pattern), maskSlashes(t.String())); err == nil && ok {
 			return true
 		}
 	}
 	return false
 }
 
-// maskName hides all slashes but the first from path.Match.
-func maskName(text string) string {
+// maskSlashes hides all slashes but the first from path.Match.
+func maskSlashes(text string) string {
 	at := strings.IndexByte(text, '/') + 1
 	return text[:at] + strings.ReplaceAll(text[at:], "/", "\x00")
 }

@@ -48,7 +48,7 @@ func readMoment(ctx context.Context, asker mq.Asker, target mq.Target, q mq.Ques
 	if target.Zone == "" {
 		zone, early = answer.At.Location(), time.Hour
 	}
-	started, _ := stamp.Moments(zone)
+	started, _ := stamp.Bounds(zone)
 	started = started.Add(-early)
 	if !answer.At.IsZero() && started.After(answer.At) {
 		return time.Time{}, false

@@ -22,8 +22,8 @@ const clockStep = 2 * time.Hour
 // 24:00 to 23:00 in Chile and Egypt, from 03:00 to 02:00 in Europe).
 func repeats(s mq.Stamp) bool { return s.Hour() < 4 || s.Hour() >= 22 }
 
-// moments is [mq.Stamp.Moments] in the zone of the clock.
-func (c wallClock) moments(s mq.Stamp) (earliest, latest time.Time) { return s.Moments(c.zone) }
+// moments is [mq.Stamp.Bounds] in the zone of the clock.
+func (c wallClock) moments(s mq.Stamp) (earliest, latest time.Time) { return s.Bounds(c.zone) }
 
 // life is the time during which a piece of the chain was attached, by the
 // wall clock. A zero end is open: still attached.

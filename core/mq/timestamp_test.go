@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestParseStamp(t *testing.T) {
+func TestParseTimestamp(t *testing.T) {
 	tests := []struct{ text, want string }{
 		{"2026-05-27-13.59.00.000000", "2026-05-27T13:59:00"},
 		{"2026-05-27-13.59.00.123456", "2026-05-27T13:59:00.123456"},
@@ -22,7 +22,7 @@ func TestParseStamp(t *testing.T) {
 		{"20260527140535123", "2026-05-27T14:05:35.123"},
 		{"19991231235959999", "1999-12-31T23:59:59.999"},
 		{"20240229000000000", "2024-02-29T00:00:00"},
-		{"21000101000000000", "2100-01-01T00:00:00"}, // 4-digit years: right, where jrnmaint reads 2000
+		{"21000101000000000", "2100-01-01T00:00:00"}, // jrnmaint misreads this year as 2000
 		{"20030527140535123", "2003-05-27T14:05:35.123"},
 		{"1030527140535", "2003-05-27T14:05:35"}, // C=1 is 20xx
 		{"1030527140535123", "2003-05-27T14:05:35.123"},
@@ -37,8 +37,8 @@ func TestParseStamp(t *testing.T) {
 	}
 }
 
-// Zeros stand for none: not detached yet, not saved.
-func TestParseStampNone(t *testing.T) {
+// Zeros mean "not set", as for a receiver that is not yet detached or saved.
+func TestParseTimestampZero(t *testing.T) {
 	for _, text := range []string{"", "   ", "0000000000000", "00000000000000000", "0000-00-00-00.00.00.000000", "00/00/00", "0001-01-01-00.00.00.000000"} {
 		if got, err := ParseStamp(text); err != nil || !got.IsZero() || got.String() != "" {
 			t.Errorf("%q: %v, %v", text, got, err)
@@ -46,7 +46,7 @@ func TestParseStampNone(t *testing.T) {
 	}
 }
 
-func TestParseStampWrong(t *testing.T) {
+func TestParseTimestampInvalid(t *testing.T) {
 	for _, text := range []string{
 		"20260230140535123", "20250229000000000", "2026-02-30-13.59.00.000000", "2026-04-31 13:59:00", // no such day
 		"20260527240000000", "2026-05-27-24.00.00.000000", "20260527146000000", "20260527140560000", // no such hour, minute, second
@@ -64,11 +64,10 @@ func TestParseStampWrong(t *testing.T) {
 	}
 }
 
-// Every moment survives each of the forms, as exactly as the form is.
-func TestParseStampRoundTrip(t *testing.T) {
+func TestParseTimestampRoundTrip(t *testing.T) {
 	forms := []struct {
-		layout string
-		exact  time.Duration
+		layout    string
+		precision time.Duration
 	}{
 		{"2006-01-02-15.04.05.000000", time.Microsecond},
 		{"2006-01-02 15:04:05.000000000", 1},
@@ -76,20 +75,20 @@ func TestParseStampRoundTrip(t *testing.T) {
 		{"20060102150405", time.Second},
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		moment := time.Unix(rapid.Int64Range(-2208988800, 4102444800).Draw(t, "second"), rapid.Int64Range(0, 999999999).Draw(t, "nano")).UTC()
+		at := time.Unix(rapid.Int64Range(-2208988800, 4102444800).Draw(t, "second"), rapid.Int64Range(0, 999999999).Draw(t, "nano")).UTC()
 		form := rapid.SampledFrom(forms).Draw(t, "form")
-		text := moment.Format(form.layout)
-		if form.exact == time.Millisecond {
+		text := at.Format(form.layout)
+		if form.precision == time.Millisecond {
 			text = text[:14] + text[15:]
 		}
 		got, err := ParseStamp(text)
-		if err != nil || !got.Equal(moment.Truncate(form.exact)) {
+		if err != nil || !got.Equal(at.Truncate(form.precision)) {
 			t.Fatalf("%q: %v, %v", text, got.Time, err)
 		}
 	})
 }
 
-func TestStampString(t *testing.T) {
+func TestTimestampString(t *testing.T) {
 	for text, want := range map[string]string{
 		"20260527140535":    "2026-05-27 14:05:35",
 		"20260527140535120": "2026-05-27 14:05:35.120",
@@ -101,12 +100,12 @@ func TestStampString(t *testing.T) {
 	}
 }
 
-func TestLocalStamp(t *testing.T) {
-	moment := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
-	if s := LocalStamp(moment); s.String() != "2026-05-28 02:00:00" || s.Location() != time.UTC {
+func TestLocalTimestamp(t *testing.T) {
+	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
+	if s := LocalStamp(at); s.String() != "2026-05-28 02:00:00" || s.Location() != time.UTC {
 		t.Error(s)
 	}
-	if s := LocalStamp(moment.UTC()); s.String() != "2026-05-28 00:00:00" {
+	if s := LocalStamp(at.UTC()); s.String() != "2026-05-28 00:00:00" {
 		t.Error(s)
 	}
 	if s := LocalStamp(time.Time{}); !s.IsZero() {

@@ -1,0 +1,162 @@
+package mq
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+)
+
+// Language identifies the syntax of a query and the component that serves it.
+type Language string
+
+// Query languages. MQSC to Syslog are served by the target system, LogDir to Space read
+// its storage, and Store to History are served by the agent.
+const (
+	MQSC   Language = "MQSC"   // queue manager commands
+	CL     Language = "CL"     // IBM i control language
+	SQL    Language = "SQL"    // Db2 for i services: the name of one service with COLUMN='value' conditions
+	DB2    Language = "DB2"    // tables of the z/OS shared repository, in the same syntax as SQL
+	CTL    Language = "CTL"    // control commands: rcdmqimg, dspmq
+	IDCAMS Language = "IDCAMS" // access method services
+	MVS    Language = "MVS"    // console displays
+	Job    Language = "JOB"    // the output of a utility such as CSQJU004
+	Syslog Language = "SYSLOG" // unsolicited messages
+
+	LogDir Language = "LOGDIR" // a directory of log extents: name size [mtime owner mode]
+	File   Language = "FILE"   // the content of a file
+	UsrSpc Language = "USRSPC" // LIBRARY/NAME of an IBM i user space
+	Space  Language = "SPACE"  // size and free bytes of a file system or ASP
+
+	Store                                 Language = "STORE" // verified manifests
+	Note                                  Language = "NOTE"  // notes recorded by the site's own jobs
+	HoldOn/*rename:HoldOn:Hold*/ Language = "HOLD" // operator holds
+	History                               Language = "HISTORY" // observations of earlier runs
+)
+
+// TSO is the language of statements for DFSMShsm (HMIGRATE). It is not one of
+// [Languages]: plugins cannot use it, and the agent sends it only for a migration.
+const TSO Language = "TSO"
+
+// Languages lists every language.
+func Languages() []Language {
+	return []Language{MQSC, CL, SQL, DB2, CTL, IDCAMS, MVS, Job, Syslog, LogDir, File, UsrSpc, Space, Store, Note, HoldOn, History}
+}
+
+// Known reports whether l is one of [Languages].
+func (l Language) Known() bool { return slices.Contains(Languages(), l) }
+
+// ServedByAgent reports whether the agent itself serves the language. For these languages
+// a missing response means an empty result.
+func (l Language) OfHost /*rename:OfHost:ServedByAgent*/ () bool {
+	return l == Store || l == Note || l == HoldOn || l == History
+}
+
+// Query is a read-only request to one queue manager. Scope is the queue-sharing group or
+// command scope, if any.
+type Question /*rename:Question:Query*/ struct {
+	Language     Language
+	QueueManager string
+	Scope        string
+	Text         string
+}
+
+// String formats the query like a transcript header: "MQSC QM1: DISPLAY QMSTATUS".
+func (q Question) String() string {
+	return fmt.Sprintf("%s %s: %s", q.Language, q.QueueManager, q.Text)
+}
+
+// Response is the raw result of a query: CSV with a header row for SQL, binary data for
+// USRSPC, text otherwise. Body is shared by all callers that sent the same query and must
+// not be modified. At is the time of the response, by the responding system's clock if it
+// has one.
+type Answer /*rename:Answer:Response*/ struct {
+	Body []byte
+	At   time.Time
+}
+
+// Querier runs queries. It returns [NoResponseError], [RefusedError], [QueryError] or
+// [TimeoutError] (use errors.As), or the context's error. Implementations are safe for
+// concurrent use.
+type Asker /*rename:Asker:Querier*/ interface {
+	Ask /*rename:Ask:Query*/ (context.Context, Question) (Answer, error)
+}
+
+// NoResponseError means that no source can serve the query: the transcript has no block
+// for it, or there is no suitable connection.
+type NotAnswered /*rename:NotAnswered:NoResponseError*/ struct {
+	Question /*rename:Question:Query*/ Question
+}
+
+func (e *NotAnswered) Error() string { return "no response: " + e.Question.String() }
+
+// RefusedError means that the query was not sent because it is not known to be read-only.
+type Refused /*rename:Refused:RefusedError*/ struct {
+	Question/*rename:Question:Query*/ Question
+	Why/*rename:Why:Reason*/ string
+}
+
+func (e *Refused) Error() string { return fmt.Sprintf("refused: %s: %s", e.Question, e.Why) }
+
+// QueryError means that the system responded with an error. Body is its output.
+type Failed /*rename:Failed:QueryError*/ struct {
+	Question/*rename:Question:Query*/ Question
+	Body []byte
+}
+
+func (e *Failed) Error() string {
+	return fmt.Sprintf("failed: %s: %s", e.Question, FirstMessage(e.Body))
+}
+
+var amqMessageLine = regexp.MustCompile(`(?m)^[ \t]*(AMQ[0-9]{4}[A-Z]?:[^\r\n]*?)[ \t]*\r?$`)
+
+// FirstMessage returns the first AMQ message in body, skipping any banner. If there is
+// none it returns the first line.
+func FirstMessage(body []byte) string {
+	if match := amqMessageLine.FindSubmatch(body); match != nil {
+		return string(match[1])
+	}
+	return FirstLine(body)
+}
+
+// TimeoutError means that the query timed out.
+type TimedOut /*rename:TimedOut:TimeoutError*/ struct {
+	Question/*rename:Question:Query*/ Question
+	After time.Duration
+}
+
+func (e *TimedOut) Error() string {
+	return fmt.Sprintf("timed out after %s: %s", e.After, e.Question)
+}
+
+// Timeout reports true, in the manner of net.Error.
+func (e *TimedOut) Timeout() bool { return true }
+
+// FirstLine returns the first line of a response.
+func FirstLine(body []byte) string {
+	for i, b := range body {
+		if b == '\n' || b == '\r' {
+			return string(body[:i])
+		}
+	}
+	return string(body)
+}
+
+// QMStatusSuffix ends the source of a recovery point that was read from DISPLAY QMSTATUS.
+const OfQueueManagerStatus = /*rename:OfQueueManagerStatus:QMStatusSuffix*/ " of DISPLAY QMSTATUS"
+
+// UnavailablePattern matches the runmqsc messages for a queue manager that is not running
+// (AMQ8146) or does not exist (AMQ8118).
+var NotAvailable = /*rename:NotAvailable:UnavailablePattern*/ regexp.MustCompile(`AMQ8146|AMQ8118`)
+
+// UnavailableMessage returns the message in body that reports the queue manager as
+// unavailable, or "" if there is none.
+func UnavailableMessage(body []byte) string {
+	for _, line := range amqMessageLine.FindAllSubmatch(body, -1) {
+		if NotAvailable.Match(line[1]) {
+			return string(line[1])
+		}
+	}
+	return FirstLine(NotAvailable.Find(body))
+}

@@ -1,0 +1,134 @@
+package mq
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Timestamp is a local time as a system wrote it, without zone or offset. It is stored as
+// if it were UTC. Timestamps of one system compare in wall-clock order, which is not
+// always the order of events.
+type Stamp /*rename:Stamp:Timestamp*/ struct{ time.Time }
+
+// timestampLayouts holds the local time formats of IBM i and Db2, keyed by length.
+var timestampLayouts = map[int][]string{
+	19: {"2006-01-02-15.04.05", "2006-01-02 15:04:05", "2006-01-02T15:04:05", "2006-01-02 15.04.05"},
+	14: {"20060102150405"},
+}
+
+// ParseTimestamp parses a local time in one of these formats:
+//   - Db2: 2026-05-27-13.59.00.000000, or the same with a blank and colons
+//   - AMQJRNINF: YYYYMMDDHHMMSS, with optional milliseconds
+//   - journal API: CYYMMDDHHMMSS, with optional milliseconds; C is 0 for 19xx and 1 for
+//     20xx
+//
+// Blanks, zeros and the null date yield the zero Timestamp. Anything else is an error,
+// including an invalid day and hour 24.
+func ParseStamp /*rename:ParseStamp:ParseTimestamp*/ (text string) (Stamp, error) {
+	text = strings.TrimSpace(text)
+	if strings.Trim(text, "0-:./ T") == "" {
+		return Stamp{}, nil
+	}
+	digits := strings.Trim(text, "0123456789") == ""
+	switch {
+	case digits && (len(text) == 13 || len(text) == 16) && text[0] <= '1':
+		text = [...]string{"19", "20"}[text[0]-'0'] + text[1:]
+		fallthrough
+	case digits && (len(text) == 14 || len(text) == 17):
+		return parseSecondsAndFraction(text[:14], text[14:])
+	case !digits && len(text) == 19:
+		return parseSecondsAndFraction(text, "")
+	case !digits && len(text) > 20 && (text[19] == '.' || text[19] == ','):
+		return parseSecondsAndFraction(text[:19], text[20:])
+	}
+	return Stamp{}, fmt.Errorf("%q is not a timestamp in a known format", text)
+}
+
+func parseSecondsAndFraction(seconds, fraction string) (Stamp, error) {
+	if len(fraction) > 9 || strings.Trim(fraction, "0123456789") != "" {
+		return Stamp{}, fmt.Errorf("%q is not a valid fraction of a second", fraction)
+	}
+	for _, layout := range timestampLayouts[len(seconds)] {
+		if t, err := time.Parse(layout, seconds); err == nil {
+			var nanos time.Duration
+			for i, unit := 0, 100*time.Millisecond; i < len(fraction); i, unit = i+1, unit/10 {
+				nanos += time.Duration(fraction[i]-'0') * unit
+			}
+			return Stamp{t.Add(nanos)}, nil
+		}
+	}
+	return Stamp{}, fmt.Errorf("%q is not a timestamp in a known format", seconds)
+}
+
+// LocalTimestamp returns the wall-clock time of t in its own location.
+func LocalStamp /*rename:LocalStamp:LocalTimestamp*/ (t time.Time) Stamp {
+	if t.IsZero() {
+		return Stamp{}
+	}
+	_, offset := t.Zone()
+	return Stamp{t.UTC().Add(time.Duration(offset) * time.Second)}
+}
+
+// WholeSeconds drops the fraction of a second. Attach times have none, so they cannot be
+// compared more precisely.
+func (s Stamp) Second /*rename:Second:WholeSeconds*/ () Stamp { return Stamp{s.Truncate(time.Second)} }
+
+// String formats the timestamp for display, with milliseconds if it has a fraction.
+func (s Stamp) String() string {
+	if s.IsZero() {
+		return ""
+	}
+	if s.Nanosecond() != 0 {
+		return s.Format("2006-01-02 15:04:05.000")
+	}
+	return s.Format("2006-01-02 15:04:05")
+}
+
+// TimestampOrZero is like [ParseTimestamp] but returns the zero Timestamp for invalid
+// text.
+func StampOrZero /*rename:StampOrZero:TimestampOrZero*/ (text string) Stamp {
+	s, _ := ParseStamp(text)
+	return s
+}
+
+// Bounds returns the earliest and latest instant that s can denote in zone. They differ
+// when clocks are set back. If zone is nil, both are s itself.
+func (s Stamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
+	if zone == nil {
+		return s.Time, s.Time
+	}
+	y, m, d := s.Date()
+	local := time.Date(y, m, d, s.Hour(), s.Minute(), s.Second().Time.Second(), s.Nanosecond(), zone)
+	earliest, latest = local, local
+	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
+		_, offset := local.Add(shift).Zone()
+		other := s.Time.Add(-time.Duration(offset) * time.Second)
+		if LocalStamp(other.In(zone)).Equal(s.Time) {
+			earliest, latest = minTime(earliest, other), maxTime(latest, other)
+		}
+	}
+	return earliest, latest
+}
+
+func minTime(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}
+
+func maxTime(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}
+
+// UnixOrZero returns the timestamp in Unix seconds, or 0 for the zero Timestamp.
+func (s Stamp) UnixOrZero() int64 {
+	if s.IsZero() {
+		return 0
+	}
+	return s.Unix()
+}
