@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"fmt"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // change is one transaction: all of it is durable when it is over, or none.
@@ -26,7 +28,7 @@ func (l *Ledger) change(ctx context.Context, doing string, do func(*change) erro
 		return fmt.Errorf("%s: %w: it was opened for reading", doing, ErrReadOnly)
 	}
 	if err := l.changing(ctx, do); err != nil {
-		return fmt.Errorf("%s: %w", doing, explain(err))
+		return fmt.Errorf("%s: %w", doing, sqlite.Classify(err))
 	}
 	return nil
 }
@@ -34,11 +36,11 @@ func (l *Ledger) change(ctx context.Context, doing string, do func(*change) erro
 func (l *Ledger) changing(ctx context.Context, do func(*change) error) error {
 	now := l.clock()
 	select {
-	case l.turn <- struct{}{}:
+	case l.writeLock <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	defer func() { <-l.turn }()
+	defer func() { <-l.writeLock }()
 	tx, err := l.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
@@ -71,18 +73,18 @@ func (c *change) exec(query string, args ...any) (int64, error) {
 func rows[T any](ctx context.Context, q querier, scan func(*sql.Rows) (T, error), query string, args ...any) ([]T, error) {
 	found, err := q.QueryContext(ctx, query, args...)
 	if err != nil {
-		return nil, explain(err)
+		return nil, sqlite.Classify(err)
 	}
 	defer found.Close()
 	var all []T
 	for found.Next() {
 		one, err := scan(found)
 		if err != nil {
-			return nil, explain(err)
+			return nil, sqlite.Classify(err)
 		}
 		all = append(all, one)
 	}
-	return all, explain(found.Err())
+	return all, sqlite.Classify(found.Err())
 }
 
 // nanos and moment write and read a time in a column; the zero time is 0.
@@ -98,4 +100,10 @@ func moment(n int64) time.Time {
 		return time.Time{}
 	}
 	return time.Unix(0, n).UTC()
+}
+
+// querier is a database, a connection or a transaction, to be asked.
+type querier interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // Each thing that can be wrong with the file is an error of its own kind that
@@ -23,7 +25,7 @@ func TestFailures(t *testing.T) {
 		return dir
 	}
 	statement := func(t *testing.T, dir, query string) {
-		db, err := sql.Open(driverName, filepath.Join(dir, FileName))
+		db, err := sql.Open(sqlite.DriverName, filepath.Join(dir, FileName))
 		must(t, err)
 		defer db.Close()
 		_, err = db.Exec(query)
@@ -41,7 +43,7 @@ func TestFailures(t *testing.T) {
 			tx, err := other.db.Begin()
 			must(t, err)
 			defer tx.Rollback()
-			l := openAt(t, dir, Options{Patience: time.Millisecond})
+			l := openAt(t, dir, Options{BusyTimeout: time.Millisecond})
 			_, err = l.Claim(ctx, firing("k"))
 			return err
 		}, ErrBusy, "try again when it has ended"},
@@ -96,8 +98,8 @@ func TestFailures(t *testing.T) {
 			dir := made(t)
 			statement(t, dir, "PRAGMA user_version = 99")
 			_, err := OpenReadOnly(ctx, dir, Options{})
-			newer := new(Newer)
-			if !errors.As(err, &newer) || newer.Have != 99 || newer.Know != len(migrations) {
+			newer := new(sqlite.VersionError)
+			if !errors.As(err, &newer) || newer.Found != 99 || newer.Supported != 2 {
 				t.Errorf("%v", err)
 			}
 			_, err = Open(ctx, dir, Options{})
@@ -119,7 +121,7 @@ func TestFailures(t *testing.T) {
 			must(t, os.WriteFile(dir, nil, 0o600))
 			_, err := Open(ctx, dir, Options{})
 			return err
-		}, nil, "is no folder"},
+		}, nil, "is not a directory"},
 		{"damaged", func(t *testing.T) error {
 			dir := made(t)
 			l := openAt(t, dir, Options{})

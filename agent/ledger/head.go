@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -126,7 +128,7 @@ func fits(ctx context.Context, q querier, e end, noted Head, ok bool) error {
 	}
 	var sum []byte
 	if err := q.QueryRowContext(ctx, "SELECT sum FROM trail WHERE seq = ?", noted.Rows).Scan(&sum); err != nil {
-		return fmt.Errorf("reading row %d of the trail: %w", noted.Rows, explain(err))
+		return fmt.Errorf("reading row %d of the trail: %w", noted.Rows, sqlite.Classify(err))
 	}
 	if hex.EncodeToString(sum) != noted.Sum {
 		return &Broken{Row: noted.Rows, What: "the trail up to here is not the one that was noted as its head"}
@@ -138,14 +140,14 @@ func fits(ctx context.Context, q querier, e end, noted Head, ok bool) error {
 // the database.
 func (l *Ledger) atEnd(ctx context.Context, do func(end, querier) error) error {
 	select {
-	case l.turn <- struct{}{}:
+	case l.writeLock <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	defer func() { <-l.turn }()
+	defer func() { <-l.writeLock }()
 	tx, err := l.db.BeginTx(ctx, nil)
 	if err != nil {
-		return explain(err)
+		return sqlite.Classify(err)
 	}
 	defer undo(tx)
 	e, err := trailEnd(ctx, tx)

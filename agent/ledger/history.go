@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+
 	"github.com/mqhk/mqhk/agent/record"
 )
 
@@ -91,7 +93,7 @@ func (l *Ledger) Known(ctx context.Context, target string) (bool, error) {
 	err := l.db.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM run_target t JOIN run r ON r.id = t.run
 		WHERE t.target = ? AND t.observed <> 0 AND r.ended <> 0)`, target).Scan(&known)
 	if err != nil {
-		return false, fmt.Errorf("asking whether %s is known: %w", target, explain(err))
+		return false, fmt.Errorf("asking whether %s is known: %w", target, sqlite.Classify(err))
 	}
 	return known, nil
 }
@@ -100,7 +102,7 @@ func (l *Ledger) Known(ctx context.Context, target string) (bool, error) {
 func (l *Ledger) Begun(ctx context.Context, run string) (bool, error) {
 	var begun bool
 	if err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM run WHERE id = ?)", run).Scan(&begun); err != nil {
-		return false, fmt.Errorf("asking whether run %s is known: %w", run, explain(err))
+		return false, fmt.Errorf("asking whether run %s is known: %w", run, sqlite.Classify(err))
 	}
 	return begun, nil
 }
@@ -114,7 +116,7 @@ func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 		err = ErrNoRun
 	}
 	if err != nil {
-		return record.Record{}, fmt.Errorf("reading run %s: %w", id, explain(err))
+		return record.Record{}, fmt.Errorf("reading run %s: %w", id, sqlite.Classify(err))
 	}
 	rec, err := unpackRecord(body)
 	if err != nil {

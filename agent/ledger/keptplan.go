@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // The errors of kept plans.
@@ -78,7 +80,7 @@ func (l *Ledger) Taken(ctx context.Context, id string) (bool, error) {
 	var taken bool
 	err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM trail WHERE run = ? AND kind = '"+kindTake+"')", id).Scan(&taken)
 	if err != nil {
-		return false, fmt.Errorf("asking whether plan %s was taken: %w", id, explain(err))
+		return false, fmt.Errorf("asking whether plan %s was taken: %w", id, sqlite.Classify(err))
 	}
 	return taken, nil
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // ErrLeaseLost says that a lease has run out, was released, or that another
@@ -82,7 +84,7 @@ func (s *Lease) fence(ctx context.Context, q querier, last bool) error {
 	over := s.Left()
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
-		return explain(err)
+		return sqlite.Classify(err)
 	case err != nil:
 		return fmt.Errorf("%w: the ledger does not know it", ErrLeaseLost)
 	case epoch != s.epoch:

@@ -138,7 +138,7 @@ func TestFilesAreTheOwnersAlone(t *testing.T) {
 
 // What makes a change durable is set on every connection.
 func TestSettings(t *testing.T) {
-	l := openAt(t, folder(t), Options{Patience: 3 * time.Second})
+	l := openAt(t, folder(t), Options{BusyTimeout: 3 * time.Second})
 	for pragma, want := range map[string]string{"journal_mode": "wal", "synchronous": "2", "busy_timeout": "3000", "application_id": "1297172555", "user_version": "2"} {
 		var got string
 		must(t, l.db.QueryRow("PRAGMA "+pragma).Scan(&got))
@@ -182,38 +182,5 @@ func TestManyOpenAtOnce(t *testing.T) {
 	defer reader.Close()
 	if _, err := reader.Verify(context.Background()); err != nil {
 		t.Error(err)
-	}
-}
-
-// A file of an older version is brought up to date by one of those who open
-// it, with what it holds.
-func TestMigrates(t *testing.T) {
-	ctx := context.Background()
-	dir := folder(t)
-	l := openAt(t, dir, Options{})
-	newRecord(t, l, testRecord("1", time.Now()))
-	released := migrations
-	t.Cleanup(func() { migrations = released })
-	migrations = append(released[:len(released):len(released)], "CREATE TABLE later (x)")
-	var group sync.WaitGroup
-	for range 4 {
-		group.Go(func() {
-			newer, err := Open(ctx, dir, Options{})
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			defer newer.Close()
-			if runs, err := newer.Runs(ctx, Filter{}); err != nil || len(runs) != 1 {
-				t.Errorf("%v, %v", runs, err)
-			}
-			if _, err := newer.db.Exec("SELECT x FROM later"); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	group.Wait()
-	if version, err := schemaVersion(ctx, l.db); err != nil || version != len(migrations) {
-		t.Errorf("version %d, %v", version, err)
 	}
 }

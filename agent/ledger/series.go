@@ -7,6 +7,8 @@ import (
 	"iter"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+
 	"github.com/mqhk/mqhk/agent/record"
 )
 
@@ -27,7 +29,7 @@ type Sample struct {
 func (l *Ledger) Series(ctx context.Context, target string, since time.Time) iter.Seq2[Sample, error] {
 	return func(yield func(Sample, error) bool) {
 		fail := func(err error) {
-			yield(Sample{}, fmt.Errorf("reading the sizes of %s: %w", target, explain(err)))
+			yield(Sample{}, fmt.Errorf("reading the sizes of %s: %w", target, sqlite.Classify(err)))
 		}
 		found, err := l.db.QueryContext(ctx, `SELECT t.run, t.observed, t.totals FROM run_target t JOIN run r ON r.id = t.run
 			WHERE t.target = ? AND t.observed >= max(?, 1) AND r.ended <> 0

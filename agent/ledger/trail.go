@@ -9,6 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // The kinds of rows in the trail.
@@ -71,7 +73,7 @@ func trailEnd(ctx context.Context, q querier) (end, error) {
 	var e end
 	err := q.QueryRowContext(ctx, "SELECT seq, sum FROM trail ORDER BY seq DESC LIMIT 1").Scan(&e.Seq, &e.Sum)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
-		return end{}, fmt.Errorf("reading the end of the trail: %w", explain(err))
+		return end{}, fmt.Errorf("reading the end of the trail: %w", sqlite.Classify(err))
 	}
 	return e, nil
 }

@@ -7,7 +7,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"strings"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
 // Broken says that the ledger is not as mqhk wrote it.
@@ -64,12 +65,12 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 		if errors.As(err, new(*Broken)) {
 			err = fmt.Errorf("%w; to recover, %s", err, advice)
 		}
-		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.folder, err)
+		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.dir, err)
 	}
 	noted, ok, headErr := l.head.read()                          // before the trail, which may grow
 	tx, err := l.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}) // one state for all that is read
 	if err != nil {
-		return fail(explain(err), "")
+		return fail(sqlite.Classify(err), "")
 	}
 	defer undo(tx)
 	if err := checkIntegrity(ctx, tx, options.indexes); err != nil {
@@ -101,35 +102,28 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	return e.head(), nil
 }
 
-// checkIntegrity has SQLite check the trail table or all tables. Holds are read
-// through a database index, which the hash chain does not cover.
-func checkIntegrity(ctx context.Context, q querier, allTables bool) error {
-	query := "PRAGMA integrity_check(trail)"
-	if allTables {
-		query = "PRAGMA integrity_check(1)" // stop at the first error
+// checkIntegrity has the database check the audit log table or all tables. Holds are
+// read through a database index, which the hash chain does not cover.
+func checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) error {
+	corruption, err := sqlite.CheckIntegrity(ctx, tx, allTables)
+	if corruption != "" {
+		return &Broken{What: "the database file is corrupt: " + corruption}
 	}
-	var result string
-	if err := q.QueryRowContext(ctx, query).Scan(&result); err != nil {
-		return explain(err)
-	}
-	if result != "ok" {
-		return &Broken{What: "the database file is corrupt: " + strings.Join(strings.Fields(result), " ")}
-	}
-	return nil
+	return err
 }
 
 // walk verifies the hash chain and calls visit for each row.
 func walk(ctx context.Context, q querier, visit func(row) error) (end, error) {
 	found, err := q.QueryContext(ctx, "SELECT "+rowColumns+" FROM trail ORDER BY seq")
 	if err != nil {
-		return end{}, explain(err)
+		return end{}, sqlite.Classify(err)
 	}
 	defer found.Close()
 	var e end
 	for found.Next() {
 		r, err := scanRow(found)
 		if err != nil {
-			return end{}, explain(err)
+			return end{}, sqlite.Classify(err)
 		}
 		switch {
 		case r.Seq != e.Seq+1:
@@ -145,5 +139,5 @@ func walk(ctx context.Context, q querier, visit func(row) error) (end, error) {
 	if e.Seq == 0 && found.Err() == nil {
 		return end{}, &Broken{1, "it is gone"}
 	}
-	return e, explain(found.Err())
+	return e, sqlite.Classify(found.Err())
 }

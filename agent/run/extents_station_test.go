@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -113,7 +115,7 @@ func newExtents(t *testing.T, m fakemq.Manager) *extentSite {
 	s.must(err)
 	s.log = m.Active()
 	s.vault = filepath.Join(t.TempDir(), "vault")
-	s.keeper, err = store.NewDirectory(store.Settings{Name: "vault", Path: s.vault, SameFilesystem: true})
+	s.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.vault, SameFilesystem: true})
 	s.must(err)
 
 	s.state = filepath.Join(t.TempDir(), "state")

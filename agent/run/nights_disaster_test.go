@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -93,7 +95,7 @@ func (n *nights) copied() *nights {
 	c.dir, c.vault = filepath.Join(c.root, "estate"), filepath.Join(c.root, "vault")
 	n.must(os.CopyFS(c.dir, os.DirFS(n.dir)))
 	n.must(linked(n.vault, c.vault))
-	c.keeper, err = store.NewDirectory(store.Settings{Name: "vault", Path: c.vault, SameFilesystem: true, Form: store.SaveFile})
+	c.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: c.vault, SameFilesystem: true, Form: store.SaveFile})
 	n.must(err)
 	c.ledger, err = ledger.Open(n.t.Context(), filepath.Join(c.root, "state"), ledger.Options{Clock: n.now})
 	n.must(err)

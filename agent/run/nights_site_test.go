@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -65,7 +67,7 @@ func newNights(station *station, rt *rapid.T, policy string, sum *tally) *nights
 	n.settle()
 	n.build()
 	var err error
-	n.keeper, err = store.NewDirectory(store.Settings{Name: "vault", Path: n.vault, SameFilesystem: true, Form: store.SaveFile})
+	n.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: n.vault, SameFilesystem: true, Form: store.SaveFile})
 	n.must(err)
 	n.ledger, err = ledger.Open(n.t.Context(), filepath.Join(n.root, "state"), ledger.Options{Clock: n.now})
 	n.must(err)

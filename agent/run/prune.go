@@ -146,10 +146,10 @@ func (p *pruner) fates(ctx context.Context, end store.End, needs []recovery.Need
 }
 
 // directories gives the stores from which copies can be removed here.
-func (p *pruner) directories() []*store.Directory {
-	var list []*store.Directory
+func (p *pruner) directories() []store.Pruner {
+	var list []store.Pruner
 	for _, name := range slices.Sorted(maps.Keys(p.Keepers)) {
-		if d, ok := p.Keepers[name].(*store.Directory); ok && (p.order.Store == "" || p.order.Store == name) {
+		if d, ok := p.Keepers[name].Pruner(); ok && (p.order.Store == "" || p.order.Store == name) {
 			list = append(list, d)
 		}
 	}

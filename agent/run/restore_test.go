@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/store"
@@ -26,7 +28,7 @@ func emptied(t *testing.T) (s *station, gone []string, vault string) {
 	s = newStation(t, 12)
 	vault = filepath.Join(t.TempDir(), "vault")
 	var err error
-	s.keeper, err = store.NewDirectory(store.Settings{Name: "vault", Path: vault, SameFilesystem: true, Form: store.SaveFile})
+	s.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: vault, SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
 	s.cl(changeReceiver) // by hand it takes no checkpoint: the startup point is in the one before
 	s.run(connect.Plan, "aggressive")
@@ -139,7 +141,7 @@ func TestRestoreDamaged(t *testing.T) {
 	skipSequentialIfShort(t)
 	s, gone, vault := emptied(t)
 	n := len(gone)
-	other, err := store.NewDirectory(store.Settings{Name: "attic", Path: filepath.Join(t.TempDir(), "attic"), SameFilesystem: true, Form: store.SaveFile})
+	other, err := dirstore.New(dirstore.Config{Name: "attic", Path: filepath.Join(t.TempDir(), "attic"), SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
 	copyTo(t, s.keeper.(store.Catalogue), other, gone[n-2])
 	spoil(t, filepath.Join(vault, "ORDERS.qm"), gone[n-1], gone[n-2])

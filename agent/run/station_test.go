@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
@@ -106,7 +108,7 @@ func newStation(t *testing.T, hours int) *station {
 	s.target = e.Targets()[0]
 	s.must(e.Close(t.Context()))
 	s.vault = filepath.Join(t.TempDir(), "vault")
-	s.keeper, err = store.NewDirectory(store.Settings{Name: "vault", Path: s.vault, SameFilesystem: true, Form: store.SaveFile})
+	s.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.vault, SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
 	s.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{Clock: func() time.Time { return s.now() }})
 	s.must(err)

@@ -50,8 +50,8 @@ func (r *planner) storeFindings(j job, log string) []finding.Finding {
 // unfit says why a store would take no copy of a log, as far as this machine can
 // tell before it is tried.
 func (r *planner) unfit(name, log string) error {
-	if keeper, ok := r.Keepers[name].(*store.Directory); ok {
-		return keeper.Fit(log)
+	if keeper, ok := r.Keepers[name].(store.Local); ok {
+		return keeper.CheckLog(log)
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/record"
@@ -17,7 +19,7 @@ import (
 // connection as a command makes it.
 func (s *extentSite) without(mode connect.Mode, prefix []string) record.Record {
 	s.t.Helper()
-	strict, err := store.NewDirectory(store.Settings{Name: "vault", Path: s.vault})
+	strict, err := dirstore.New(dirstore.Config{Name: "vault", Path: s.vault})
 	s.must(err)
 	o := s.order(mode, "saved")
 	o.Keepers = map[string]store.Store{"vault": strict}

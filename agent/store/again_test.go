@@ -28,8 +28,8 @@ func TestPutAgainIsOneCopy(t *testing.T) {
 	}
 }
 
-func newStoreAt(t *testing.T, path string) *Directory {
-	return newStore(t, func(s *Settings) { s.Path = path })
+func newStoreAt(t *testing.T, path string) *Repository {
+	return newStore(t, func(s *Config) { s.Path = path })
 }
 
 // Names come again (case 5): the wrap of the number, a restore, an extent
@@ -59,7 +59,7 @@ func TestNamesComeAgain(t *testing.T) {
 
 // No two saves of one receiver are alike: what is there counts.
 func TestSaveFileIsNotCompared(t *testing.T) {
-	d := newStore(t, func(s *Settings) { s.Form = SaveFile })
+	d := newStore(t, func(s *Config) { s.Form = SaveFile })
 	f := facts()
 	f.Origin = "MQSAVF/AMQA000007"
 	first := put(t, d, receiver("AMQA000007"), f, []byte("saved on Monday"))
@@ -80,7 +80,7 @@ const putterWord = "put-for-test"
 
 // putter is a process that saves a segment: PATH NAME CONTENT.
 func putter(arguments []string) int {
-	d, err := NewDirectory(Settings{Name: "vault", Path: arguments[0], SameFilesystem: true})
+	d, err := NewRepository(Config{Name: "vault", Path: arguments[0]})
 	if err == nil {
 		content := bytes.Repeat([]byte(arguments[2]), 1<<18)
 		_, err = d.Put(context.Background(), receiver(arguments[1]), facts(), bytes.NewReader(content))

@@ -112,6 +112,12 @@ func (e Encoding) reader(raw io.Reader) (io.Reader, func(), error) {
 	return z, z.Close, nil
 }
 
+// NewVerifyingReader returns a reader that checks the data from src against the size
+// and SHA-256 in m. On a mismatch it returns ErrDamaged instead of io.EOF.
+func NewVerifyingReader(src io.ReadCloser, m Manifest) io.ReadCloser {
+	return &checked{from: src, want: m, sum: counted{hash: sha256.New()}, close: src.Close}
+}
+
 // checked is a content that is compared with its manifest while it is read.
 type checked struct {
 	from  io.Reader

@@ -41,7 +41,7 @@ func crashes(d *crashtest.Disk, seed int) {
 
 // wholeOrNone makes sure of what the store says after a crash, and gives how
 // many copies it has.
-func wholeOrNone(t *testing.T, d *Directory, contents map[string][]byte) int {
+func wholeOrNone(t *testing.T, d *Repository, contents map[string][]byte) int {
 	t.Helper()
 	copies, problems := listed(d, "ORDERS")
 	if len(problems) != 0 {
@@ -184,7 +184,7 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
-func unlimited(files *crashtest.Disk) *Directory {
+func unlimited(files *crashtest.Disk) *Repository {
 	files.Limit(0)
 	return onDisk(files, false)
 }

@@ -20,7 +20,7 @@ func flip(b []byte) []byte {
 }
 
 func TestVerifyFindsAChangedByte(t *testing.T) {
-	for name, change := range map[string]func(*Settings){"segment": func(*Settings) {}, "zst": compressing} {
+	for name, change := range map[string]func(*Config){"segment": func(*Config) {}, "zst": compressing} {
 		t.Run(name, func(t *testing.T) {
 			d := newStore(t, change)
 			content := someBytes(3, 1<<20)
@@ -54,7 +54,7 @@ func TestEveryKindOfDamage(t *testing.T) {
 		"not zstd":   func(t *testing.T, path string) { edit(t, path, func(b []byte) []byte { return bytes.ToUpper(b) }) },
 	}
 	for name, damage := range tests {
-		for _, s := range []func(*Settings){func(*Settings) {}, compressing} {
+		for _, s := range []func(*Config){func(*Config) {}, compressing} {
 			t.Run(name, func(t *testing.T) {
 				d := newStore(t, s)
 				content := someBytes(4, 100_000)

@@ -18,7 +18,7 @@ import (
 )
 
 func TestPutListVerifyOpen(t *testing.T) {
-	for name, change := range map[string]func(*Settings){"as it is": func(*Settings) {}, "compressed": compressing} {
+	for name, change := range map[string]func(*Config){"as it is": func(*Config) {}, "compressed": compressing} {
 		for _, size := range []int{1, 511, blockSize, 3*blockSize + 7} {
 			t.Run(name, func(t *testing.T) {
 				d := newStore(t, change)
@@ -115,13 +115,12 @@ func TestWhatIsNotTaken(t *testing.T) {
 		"empty":                     {with(strings.NewReader("")), ErrSegment},
 		"a source that breaks":      {with(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(broken))), broken},
 		"a source that times out":   {with(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
-		"a log that is nowhere":     {change(func(_ *recovery.Segment, f *Facts) { f.Log = filepath.Join("no", "such", "log") }), os.ErrNotExist},
-		"a log on the same device":  {change(func(_ *recovery.Segment, f *Facts) { f.Log = "." }), nil}, // decided below
+		"a log on the same device":  {change(func(_ *recovery.Segment, f *Facts) { f.Log = "." }), nil},
 		"a library of another case": {change(func(s *recovery.Segment, _ *Facts) { s.ID.Library = "qmorders" }), nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			d := newStore(t, func(s *Settings) { s.SameFilesystem = test.want != os.ErrNotExist }) //nolint:errorlint // which case it is
+			d := newStore(t)
 			segment, facts, content := test.what()
 			_, err := d.Put(t.Context(), segment, facts, content)
 			is(t, err, test.want)
@@ -151,30 +150,9 @@ func TestContextEndsAPut(t *testing.T) {
 	}
 }
 
-func TestSameFilesystemIsRefused(t *testing.T) {
-	strict := func(s *Settings) { s.SameFilesystem = false }
-	d := newStore(t, strict)
-	f := facts()
-	f.Log = filepath.Dir(d.path)
-	_, err := d.Put(t.Context(), receiver("AMQA000007"), f, strings.NewReader("x"))
-	is(t, err, ErrSameFilesystem)
-	if same, err := d.SharesFilesystem(f.Log); !same || err != nil {
-		t.Errorf("%t, %v", same, err)
-	}
-	if _, err := os.Stat(d.path); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the store was made: %v", err)
-	}
-	f.Log = "" // on another machine
-	put(t, newStore(t, strict), receiver("AMQA000007"), f, []byte("x"))
-	if runtime.GOOS == "linux" {
-		f.Log = "/proc" // always a file system of its own
-		put(t, newStore(t, strict), receiver("AMQA000007"), f, []byte("x"))
-	}
-}
-
 func TestSettings(t *testing.T) {
-	for _, s := range []Settings{{}, {Name: "vault"}, {Path: "x"}} {
-		if _, err := NewDirectory(s); err == nil {
+	for _, s := range []Config{{}, {Name: "vault"}, {Path: "x"}} {
+		if _, err := NewRepository(s); err == nil {
 			t.Errorf("%+v is taken", s)
 		}
 	}

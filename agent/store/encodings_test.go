@@ -12,7 +12,7 @@ import (
 
 // putOld keeps a content as it was compressed before there were frames: one
 // zstd stream, and a manifest that knows of no frames.
-func putOld(tb testing.TB, d *Directory, segment recovery.Segment, facts Facts, content []byte) recovery.Copy {
+func putOld(tb testing.TB, d *Repository, segment recovery.Segment, facts Facts, content []byte) recovery.Copy {
 	tb.Helper()
 	facts.Form = Plain
 	m, err := newManifest(segment, facts, made)
@@ -35,7 +35,7 @@ func putOld(tb testing.TB, d *Directory, segment recovery.Segment, facts Facts, 
 	return m.copyIn(d.name, true)
 }
 
-func putNew(tb testing.TB, d *Directory, segment recovery.Segment, facts Facts, content []byte) recovery.Copy {
+func putNew(tb testing.TB, d *Repository, segment recovery.Segment, facts Facts, content []byte) recovery.Copy {
 	tb.Helper()
 	c, err := d.Put(tb.Context(), segment, facts, bytes.NewReader(content))
 	if err != nil {
@@ -47,7 +47,7 @@ func putNew(tb testing.TB, d *Directory, segment recovery.Segment, facts Facts, 
 // encodings are the ways in which a content is kept, or was.
 var encodings = map[string]struct {
 	compress bool
-	put      func(testing.TB, *Directory, recovery.Segment, Facts, []byte) recovery.Copy
+	put      func(testing.TB, *Repository, recovery.Segment, Facts, []byte) recovery.Copy
 }{
 	"as it is":   {false, putNew},
 	"frames":     {true, putNew},

@@ -157,7 +157,7 @@ const memoryWord = "memory-for-test"
 // hoarder is a process that archives segments and prints the most memory that
 // it had: PATH.
 func hoarder(arguments []string) int {
-	d, err := NewDirectory(Settings{Name: "vault", Path: arguments[0], SameFilesystem: true, Compress: true})
+	d, err := NewRepository(Config{Name: "vault", Path: arguments[0], Compress: true})
 	if err != nil {
 		return 1
 	}

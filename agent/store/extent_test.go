@@ -16,7 +16,7 @@ import (
 func TestExtentsOfTwoIncarnations(t *testing.T) {
 	for name, way := range encodings {
 		t.Run(name, func(t *testing.T) {
-			d := newStore(t, func(s *Settings) { s.Compress = way.compress })
+			d := newStore(t, func(s *Config) { s.Compress = way.compress })
 			seven := func(incarnation string) Facts {
 				return Facts{First: "7", Last: "7", Incarnation: incarnation, Mode: "0660", Owner: "mqm", Group: "mqm"}
 			}

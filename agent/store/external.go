@@ -42,6 +42,14 @@ func (e External) List(context.Context, string) iter.Seq2[recovery.Copy, error] 
 	return func(func(recovery.Copy, error) bool) {}
 }
 
+// Remove returns ErrHoldsNothing.
+func (e External) Remove(_ context.Context, c recovery.Copy) error {
+	return e.refuse("removing", c.Segment)
+}
+
+// Pruner implements [Store]. An external store cannot be pruned.
+func (External) Pruner() (Pruner, bool) { return nil, false }
+
 func (e External) refuse(what string, id recovery.SegmentID) error {
 	return fmt.Errorf("store %s: %s %s: %w", e.name, what, id, ErrHoldsNothing)
 }

@@ -13,26 +13,25 @@ import (
 
 // keptFiles keeps each content in a file beside its manifest.
 type keptFiles struct {
-	files  fsys.FS
-	frame  int64 // bytes of content in a frame of a compressed copy; 0: copies are as they are
-	refuse func(Facts) error
+	files fsys.FS
+	frame int64 // bytes of content in a frame of a compressed copy; 0: copies are as they are
 }
 
-func (k keptFiles) accept(facts Facts) error { return k.refuse(facts) }
+func (keptFiles) CanRemove() bool { return true }
 
 // keep writes a part, syncs it, reads it back and compares it, renames it and
 // syncs the folder.
-func (k keptFiles) keep(ctx context.Context, m *Manifest, how manner, from io.Reader) error {
+func (k keptFiles) Write(ctx context.Context, m *Manifest, how WriteOptions, from io.Reader) error {
 	if k.frame > 0 {
 		m.Encoding, m.FrameBytes = Zstd, k.frame
 	}
 	part := folderOf(m.QueueManager) + "/" + m.identity().stem() + ".content" + partSuffix
-	err := writeContent(ctx, k.files, part, m, how.gently, from)
+	err := writeContent(ctx, k.files, part, m, how.LowPriority, from)
 	if err == nil {
-		err = m.checkLength(how.length)
+		err = m.CheckSize(how.Size)
 	}
 	if err == nil {
-		if err = k.read(ctx, *m, part, how.gently); err != nil {
+		if err = k.read(ctx, *m, part, how.LowPriority); err != nil {
 			err = fmt.Errorf("reading it back: %w", err)
 		}
 	}
@@ -42,7 +41,7 @@ func (k keptFiles) keep(ctx context.Context, m *Manifest, how manner, from io.Re
 	return settle(k.files, part, m.contentPath())
 }
 
-func (k keptFiles) compare(ctx context.Context, m Manifest, gently bool) error {
+func (k keptFiles) Verify(ctx context.Context, m Manifest, gently bool) error {
 	return k.read(ctx, m, m.contentPath(), gently)
 }
 
@@ -55,7 +54,7 @@ func (k keptFiles) read(ctx context.Context, m Manifest, name string, gently boo
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyBuffer(onlyWriter{io.Discard}, &paced{ctx: ctx, from: content}, make([]byte, min(blockSize, m.Bytes)))
+	_, err = io.CopyBuffer(onlyWriter{io.Discard}, &throttledReader{ctx: ctx, src: content}, make([]byte, min(blockSize, m.Bytes)))
 	return errors.Join(err, content.Close())
 }
 
@@ -71,12 +70,12 @@ func (k keptFiles) readFrames(ctx context.Context, m Manifest, name string, gent
 	return errors.Join(err, f.Close())
 }
 
-func (k keptFiles) open(ctx context.Context, m Manifest) (io.ReadCloser, error) {
+func (k keptFiles) Open(ctx context.Context, m Manifest) (io.ReadCloser, error) {
 	content, err := openContent(k.files, m.contentPath(), m)
 	if err != nil {
 		return nil, err
 	}
-	return opened{&paced{ctx: ctx, from: content}, content}, nil
+	return opened{&throttledReader{ctx: ctx, src: content}, content}, nil
 }
 
 // opened is a content that ends with its context.
@@ -86,7 +85,7 @@ type opened struct {
 }
 
 // present looks for the file and its size.
-func (k keptFiles) present(m Manifest) error {
+func (k keptFiles) Stat(m Manifest) error {
 	f, err := openSized(k.files, m.contentPath(), m)
 	if err != nil {
 		return err
@@ -97,7 +96,7 @@ func (k keptFiles) present(m Manifest) error {
 // settled removes contents of the segment that its manifest does not speak
 // of: of a damaged copy that was replaced, or of one that a crash left without
 // a manifest.
-func (k keptFiles) settled(m Manifest) error {
+func (k keptFiles) RemoveStale(m Manifest) error {
 	i := m.identity()
 	return clearAway(k.files, folderOf(m.QueueManager), i.stem(), m.contentPath(), i.manifestPath())
 }

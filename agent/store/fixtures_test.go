@@ -49,26 +49,26 @@ func someBytes(seed uint64, n int) []byte {
 }
 
 // newStore gives a store in a folder that is not there yet.
-func newStore(t *testing.T, change ...func(*Settings)) *Directory {
+func newStore(t *testing.T, change ...func(*Config)) *Repository {
 	t.Helper()
-	settings := Settings{Name: "vault", Path: filepath.Join(t.TempDir(), "vault"), SameFilesystem: true, Now: clock}
+	settings := Config{Name: "vault", Path: filepath.Join(t.TempDir(), "vault"), Now: clock}
 	for _, c := range change {
 		c(&settings)
 	}
-	d, err := NewDirectory(settings)
+	d, err := NewRepository(settings)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return d
 }
 
-func compressing(s *Settings) { s.Compress = true }
+func compressing(s *Config) { s.Compress = true }
 
 // framed makes the frames of a store small, so that a short content has many.
-func framed(d *Directory, size int64) {
-	k, _ := d.kept.(keptFiles)
+func framed(d *Repository, size int64) {
+	k, _ := d.backend.(keptFiles)
 	k.frame = size
-	d.kept = k
+	d.backend = k
 }
 
 func put(t *testing.T, s Store, segment recovery.Segment, facts Facts, content []byte) recovery.Copy {
@@ -120,7 +120,7 @@ func is(t *testing.T, err, want error) {
 }
 
 // filesOf gives the paths of a store's files, the lock left out.
-func filesOf(t *testing.T, d *Directory, pattern string) []string {
+func filesOf(t *testing.T, d *Repository, pattern string) []string {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(d.path, "*.qm", pattern))
 	if err != nil {
@@ -142,13 +142,13 @@ func edit(t *testing.T, path string, change func([]byte) []byte) {
 
 // onDisk gives a store on a disk in memory. Its locks end with the process
 // that the disk is mounted by, as those of a system do.
-func onDisk(files fsys.FS, compress bool) *Directory {
+func onDisk(files fsys.FS, compress bool) *Repository {
 	var mu sync.Mutex
 	lock := func(context.Context, string) (func() error, error) {
 		mu.Lock()
 		return func() error { mu.Unlock(); return nil }, nil
 	}
-	d := newDirectory(Settings{Name: "vault", Path: "unused", SameFilesystem: true, Compress: compress, Now: clock, FullSpeed: true}, files, lock)
+	d := newRepository(Config{Name: "vault", Path: "unused", Compress: compress, Now: clock, FullSpeed: true}, files, lock)
 	if compress {
 		framed(d, 1<<10)
 	}

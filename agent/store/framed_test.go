@@ -47,7 +47,7 @@ func TestFrames(t *testing.T) {
 
 // wantTable makes sure that a file ends with the table of its frames, and that
 // each of them is one alone.
-func wantTable(t *testing.T, d *Directory, c recovery.Copy, frames int) {
+func wantTable(t *testing.T, d *Repository, c recovery.Copy, frames int) {
 	t.Helper()
 	m, err := d.find(identityOf(c))
 	if err != nil {
@@ -68,7 +68,7 @@ func wantTable(t *testing.T, d *Directory, c recovery.Copy, frames int) {
 	}
 }
 
-func contentOf(tb testing.TB, d *Directory, m Manifest) []byte {
+func contentOf(tb testing.TB, d *Repository, m Manifest) []byte {
 	tb.Helper()
 	f, err := d.files.Open(m.contentPath())
 	if err != nil {

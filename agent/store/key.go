@@ -34,6 +34,9 @@ func (m Manifest) identity() identity {
 	return newIdentity(m.ID(), m.Opened, m.Closed, m.First, m.Last, m.Incarnation)
 }
 
+// Key returns a name that is unique to the segment and safe to use as a file name.
+func (m Manifest) Key() string { return encode(m.QueueManager) + "." + m.identity().stem() }
+
 func identityOf(c recovery.Copy) identity {
 	return newIdentity(c.Segment, c.Opened, c.Closed, c.From, c.To, c.Incarnation)
 }

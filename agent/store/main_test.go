@@ -16,8 +16,6 @@ var update = flag.Bool("update", false, "write the golden files anew")
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 {
 		switch os.Args[1] {
-		case archiveWord:
-			os.Exit(siteArchive(os.Args[2:]))
 		case putterWord:
 			os.Exit(putter(os.Args[2:]))
 		case memoryWord:

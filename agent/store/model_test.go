@@ -19,7 +19,7 @@ import (
 // model is what a store should hold.
 type model struct {
 	files *crashtest.Disk
-	store *Directory
+	store *Repository
 	kept  map[string]kept // by segment and attach time
 
 	compress bool

@@ -27,7 +27,7 @@ func TestPace(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			n, err := io.Copy(io.Discard, &paced{ctx: t.Context(), from: bytes.NewReader(make([]byte, test.bytes)), pace: &pace{rate: test.rate}})
+			n, err := io.Copy(io.Discard, &throttledReader{ctx: t.Context(), src: bytes.NewReader(make([]byte, test.bytes)), limiter: newLimiter(test.rate)})
 			if took := time.Since(began); err != nil || n != int64(test.bytes) || took < test.least || took > test.most {
 				t.Errorf("%d bytes at %d a second took %s, %v", n, test.rate, took, err)
 			}
@@ -43,7 +43,7 @@ func TestPaceOfASlowSource(t *testing.T) {
 			return copy(b, "x"), nil
 		})
 		began := time.Now()
-		if _, err := io.CopyN(io.Discard, &paced{ctx: t.Context(), from: slow, pace: &pace{rate: 2}}, 10); err != nil || time.Since(began) != 10*time.Second {
+		if _, err := io.CopyN(io.Discard, &throttledReader{ctx: t.Context(), src: slow, limiter: newLimiter(2)}, 10); err != nil || time.Since(began) != 10*time.Second {
 			t.Errorf("took %s, %v", time.Since(began), err)
 		}
 	})
@@ -58,7 +58,7 @@ func TestPaceEndsWithItsContext(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		began := time.Now()
-		_, err := io.Copy(io.Discard, &paced{ctx: ctx, from: iotest.OneByteReader(bytes.NewReader(make([]byte, 1000))), pace: &pace{rate: 1}})
+		_, err := io.Copy(io.Discard, &throttledReader{ctx: ctx, src: iotest.OneByteReader(bytes.NewReader(make([]byte, 1000))), limiter: newLimiter(1)})
 		if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != time.Minute {
 			t.Errorf("%v after %s", err, time.Since(began))
 		}
@@ -69,11 +69,11 @@ func TestPaceEndsWithItsContext(t *testing.T) {
 // of them slower.
 func TestPaceIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		shared, began := &pace{rate: 1 << 20}, time.Now()
+		shared, began := newLimiter(1<<20), time.Now()
 		var wait sync.WaitGroup
 		for range 4 {
 			wait.Go(func() {
-				_, err := io.Copy(io.Discard, &paced{ctx: t.Context(), from: bytes.NewReader(make([]byte, 5<<20)), pace: shared})
+				_, err := io.Copy(io.Discard, &throttledReader{ctx: t.Context(), src: bytes.NewReader(make([]byte, 5<<20)), limiter: shared})
 				if err != nil {
 					t.Error(err)
 				}
@@ -95,16 +95,20 @@ func TestPacedByDefault(t *testing.T) {
 		log  string
 		want int64 // bytes a second; 0: no limit
 	}{
-		"a log of this machine":             {0, false, "/var/mqm/log/QM1/active", LogRate},
-		"the store says more":               {LogRate * 4, false, "/var/mqm/log/QM1/active", LogRate * 4},
+		"a log of this machine":             {0, false, "/var/mqm/log/QM1/active", defaultLogRate},
+		"the store says more":               {defaultLogRate * 4, false, "/var/mqm/log/QM1/active", defaultLogRate * 4},
 		"the store says less":               {1 << 20, false, "/var/mqm/log/QM1/active", 1 << 20},
 		"a log of another machine":          {0, false, "", 0},
 		"at the store's rate from anywhere": {1 << 20, false, "", 1 << 20},
 		"no limit":                          {0, true, "/var/mqm/log/QM1/active", 0},
 	} {
-		d := newStore(t, func(s *Settings) { s.Rate, s.FullSpeed = test.rate, test.full })
-		if got := d.paceOf(Facts{Log: test.log}); got.rate != test.want {
-			t.Errorf("%s: %d bytes a second, want %d", name, got.rate, test.want)
+		d := newStore(t, func(s *Config) { s.Rate, s.FullSpeed = test.rate, test.full })
+		var got int64
+		if limiter := d.limiterFor(Facts{Log: test.log}); limiter != nil {
+			got = int64(limiter.Limit())
+		}
+		if got != test.want {
+			t.Errorf("%s: %d bytes a second, want %d", name, got, test.want)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func TestWhoIsGentle(t *testing.T) {
 		low  bool
 	}{"a log on this machine": {".", false, true}, "at full speed": {".", true, false}, "on another machine": {"", false, false}} {
 		for _, compress := range []bool{false, true} {
-			d := newStore(t, func(s *Settings) { s.FullSpeed, s.Compress = test.full, compress })
+			d := newStore(t, func(s *Config) { s.FullSpeed, s.Compress = test.full, compress })
 			before, _ := priority(t)
 			from := readerFunc(func([]byte) (int, error) {
 				if nice, _ := priority(t); (nice >= lowNice && nice != before) != test.low {

@@ -8,34 +8,10 @@ import (
 	"io"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/mqhk/mqhk/core/recovery"
 )
-
-// keeper is what the kinds of store with manifests differ in: where the
-// content is.
-type keeper interface {
-	// accept says why what is known of a segment rules out keeping it here.
-	accept(facts Facts) error
-	// present tells, without reading it, whether the content is there.
-	present(m Manifest) error
-	// compare reads the content whole. It is ErrDamaged when it is not what
-	// the manifest says.
-	compare(ctx context.Context, m Manifest, gently bool) error
-	// keep takes what is read to its end, makes it durable, reads it back and
-	// completes the manifest.
-	keep(ctx context.Context, m *Manifest, how manner, from io.Reader) error
-	// settled clears away what is left of other copies of the segment, once
-	// the manifest is durable.
-	settled(m Manifest) error
-	// open gives the content as it was put, compared while it is read.
-	open(ctx context.Context, m Manifest) (io.ReadCloser, error)
-}
-
-// manner is how a content is kept.
-type manner struct {
-	length int64 // bytes that have to come; 0: not known
-	gently bool  // at low priority
-}
 
 // Put keeps a segment. When it returns without an error the copy survives the
 // loss of power.
@@ -52,18 +28,18 @@ type manner struct {
 // stores in folders of the process, are kept at once, and others wait. A store
 // of commands runs one command at a time. The content is read in one goroutine
 // of several, and not any more when Put has returned.
-func (c *catalogue) Put(ctx context.Context, segment recovery.Segment, facts Facts, content io.Reader) (recovery.Copy, error) {
+func (c *Repository) Put(ctx context.Context, segment recovery.Segment, facts Facts, content io.Reader) (recovery.Copy, error) {
 	if facts.Form == "" {
-		facts.Form = c.form
+		facts.Form = c.defaultForm
 	}
 	m, err := newManifest(segment, facts, c.now())
-	if err == nil {
-		err = c.kept.accept(facts)
+	if err == nil && c.checkLog != nil {
+		err = c.checkLog(facts.Log)
 	}
 	if err == nil {
-		how := manner{facts.Bytes, facts.Log != "" && !c.full}
-		err = gentle(how.gently, func() (err error) {
-			m, err = c.put(ctx, m, how, &paced{ctx: ctx, from: content, pace: c.paceOf(facts)})
+		how := WriteOptions{facts.Bytes, facts.Log != "" && !c.fullSpeed}
+		err = gentle(how.LowPriority, func() (err error) {
+			m, err = c.put(ctx, m, how, &throttledReader{ctx: ctx, src: content, limiter: c.limiterFor(facts)})
 			return err
 		})
 	}
@@ -73,27 +49,25 @@ func (c *catalogue) Put(ctx context.Context, segment recovery.Segment, facts Fac
 	return m.copyIn(c.name, true), nil
 }
 
-// paceOf gives the pace of one segment: that of the store, or where it has none
-// that of a log on this machine.
-func (c *catalogue) paceOf(facts Facts) *pace {
-	if facts.Log != "" && c.logPace != nil {
-		return c.logPace
+func (c *Repository) limiterFor(facts Facts) *rate.Limiter {
+	if facts.Log != "" {
+		return c.localLimiter
 	}
-	return c.pace
+	return c.limiter
 }
 
-func (c *catalogue) put(ctx context.Context, m Manifest, how manner, from io.Reader) (_ Manifest, err error) {
+func (c *Repository) put(ctx context.Context, m Manifest, how WriteOptions, from io.Reader) (_ Manifest, err error) {
 	release, err := c.alone(ctx, m.identity())
 	if err != nil {
 		return m, err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	whole, err := c.wholeCopy(ctx, m.identity(), how.gently)
+	whole, err := c.wholeCopy(ctx, m.identity(), how.LowPriority)
 	switch {
 	case err != nil:
 		return m, err
 	case whole != nil:
-		return *whole, errors.Join(sameAs(*whole, from), c.kept.settled(*whole))
+		return *whole, errors.Join(sameAs(*whole, from), c.backend.RemoveStale(*whole))
 	}
 	if err := c.keep(ctx, &m, how, from); err != nil {
 		return m, err
@@ -101,26 +75,26 @@ func (c *catalogue) put(ctx context.Context, m Manifest, how manner, from io.Rea
 	if err := c.write(m); err != nil {
 		return m, err
 	}
-	return m, c.kept.settled(m)
+	return m, c.backend.RemoveStale(m)
 }
 
 // keep keeps a content when its turn has come.
-func (c *catalogue) keep(ctx context.Context, m *Manifest, how manner, from io.Reader) error {
-	end, err := turn(ctx, c.turns)
+func (c *Repository) keep(ctx context.Context, m *Manifest, how WriteOptions, from io.Reader) error {
+	end, err := turn(ctx, c.writeSlots)
 	if err != nil {
 		return err
 	}
 	defer end()
-	return c.kept.keep(ctx, m, how, from)
+	return c.backend.Write(ctx, m, how, from)
 }
 
 // wholeCopy gives the manifest of the copy that is there when it is whole. A
 // damaged copy, or a damaged manifest, is none: it will be replaced. A
 // manifest of another version is not.
-func (c *catalogue) wholeCopy(ctx context.Context, i identity, gently bool) (*Manifest, error) {
+func (c *Repository) wholeCopy(ctx context.Context, i identity, gently bool) (*Manifest, error) {
 	m, err := c.find(i)
 	if err == nil {
-		err = c.kept.compare(ctx, m, gently)
+		err = c.backend.Verify(ctx, m, gently)
 	}
 	switch {
 	case errors.Is(err, errSchema):
@@ -153,8 +127,8 @@ func sameAs(m Manifest, from io.Reader) error {
 	return nil
 }
 
-// checkLength refuses a content that is empty or not as long as it has to be.
-func (m Manifest) checkLength(length int64) error {
+// CheckSize refuses a content that is empty or not as long as it has to be.
+func (m Manifest) CheckSize(length int64) error {
 	switch {
 	case m.Bytes == 0:
 		return fmt.Errorf("%w: there is not one byte in it", ErrSegment)
@@ -166,10 +140,10 @@ func (m Manifest) checkLength(length int64) error {
 
 // Verify reads a copy whole and compares it with its manifest. Damage, and
 // that there is none any more, is written into the manifest.
-func (c *catalogue) Verify(ctx context.Context, cp recovery.Copy) error {
+func (c *Repository) Verify(ctx context.Context, cp recovery.Copy) error {
 	m, err := c.manifestOf(cp)
 	if err == nil {
-		found := gentle(!c.full, func() error { return c.kept.compare(ctx, m, !c.full) })
+		found := gentle(!c.fullSpeed, func() error { return c.backend.Verify(ctx, m, !c.fullSpeed) })
 		err = c.judge(ctx, m, found)
 	}
 	if err != nil {
@@ -179,11 +153,11 @@ func (c *catalogue) Verify(ctx context.Context, cp recovery.Copy) error {
 }
 
 // Open reads a copy as it was put.
-func (c *catalogue) Open(ctx context.Context, cp recovery.Copy) (io.ReadCloser, error) {
+func (c *Repository) Open(ctx context.Context, cp recovery.Copy) (io.ReadCloser, error) {
 	m, err := c.manifestOf(cp)
 	var content io.ReadCloser
 	if err == nil {
-		content, err = c.kept.open(ctx, m)
+		content, err = c.backend.Open(ctx, m)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("store %s: opening %s: %w", c.name, cp.Segment, err)

@@ -26,14 +26,17 @@ func (i identity) removedPath() string {
 // counts as no copy; who writes in the folder next completes it. A copy that is
 // there no more, or has another content, is ErrNotThere; a manifest that can't
 // be read stays, with all that it may stand for.
-func (c *catalogue) Remove(ctx context.Context, cp recovery.Copy) error {
+func (c *Repository) Remove(ctx context.Context, cp recovery.Copy) error {
 	if err := c.remove(ctx, cp); err != nil {
 		return fmt.Errorf("store %s: removing %s: %w", c.name, cp.Segment, err)
 	}
 	return nil
 }
 
-func (c *catalogue) remove(ctx context.Context, cp recovery.Copy) (err error) {
+func (c *Repository) remove(ctx context.Context, cp recovery.Copy) (err error) {
+	if !c.backend.CanRemove() {
+		return ErrNotRemoved
+	}
 	i := identityOf(cp)
 	if _, err := c.manifestOf(cp); err != nil { // before a folder is made
 		return err
@@ -54,16 +57,6 @@ func (c *catalogue) remove(ctx context.Context, cp recovery.Copy) (err error) {
 		return err
 	}
 	return finishRemoval(c.files, folder, i.stem())
-}
-
-// Remove is ErrNotRemoved: what the site's archive keeps it removes itself.
-func (c *Command) Remove(_ context.Context, cp recovery.Copy) error {
-	return fmt.Errorf("store %s: removing %s: %w", c.name, cp.Segment, ErrNotRemoved)
-}
-
-// Remove is ErrHoldsNothing.
-func (e External) Remove(_ context.Context, c recovery.Copy) error {
-	return e.refuse("removing", c.Segment)
 }
 
 // finishRemoval removes what is left of a segment whose manifest was renamed

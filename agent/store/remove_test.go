@@ -17,7 +17,7 @@ var errDone = errors.New("that was all")
 func TestRemove(t *testing.T) {
 	for name, way := range encodings {
 		t.Run(name, func(t *testing.T) {
-			d := newStore(t, func(s *Settings) { s.Compress = way.compress })
+			d := newStore(t, func(s *Config) { s.Compress = way.compress })
 			gone := way.put(t, d, extent("S0000007.LOG"), Facts{First: "7"}, []byte("content"))
 			stays := way.put(t, d, extent("S0000008.LOG"), Facts{First: "8"}, []byte("content"))
 			if err := d.Remove(t.Context(), gone); err != nil {
@@ -63,13 +63,7 @@ func TestRemoveMakesNothing(t *testing.T) {
 	if _, err := os.Stat(other.path); !errors.Is(err, os.ErrNotExist) {
 		t.Error("a store was made")
 	}
-	s, _ := newCommand(t, "archive", "verify", "restore")
-	c = put(t, s, receiver("AMQA000007"), facts(), []byte("content"))
-	is(t, s.Remove(t.Context(), c), ErrNotRemoved)
 	is(t, NewExternal("brms").Remove(t.Context(), c), ErrHoldsNothing)
-	if one(t, s) != c {
-		t.Error("it is not there any more")
-	}
 }
 
 // The power fails between any two operations of a removal: what is left is a

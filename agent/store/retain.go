@@ -96,7 +96,7 @@ func describe(need recovery.Need) string {
 //
 // A manifest that can't be read is an error, and then nothing goes: it may
 // stand for a copy of anything.
-func (d *Directory) Prune(ctx context.Context, queueManager string, end End, needs ...recovery.Need) ([]Fate, error) {
+func (d *Repository) Prune(ctx context.Context, queueManager string, end End, needs ...recovery.Need) ([]Fate, error) {
 	if queueManager == "" {
 		return nil, fmt.Errorf("store %s: pruning: of no queue manager", d.name)
 	}

@@ -159,7 +159,7 @@ func TestPrunableProperties(t *testing.T) {
 	})
 }
 
-func storedExtents(t *testing.T, numbers ...int) *Directory {
+func storedExtents(t *testing.T, numbers ...int) *Repository {
 	t.Helper()
 	d := newStore(t, compressing)
 	for _, n := range numbers {

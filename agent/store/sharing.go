@@ -79,7 +79,7 @@ func (s *folders) join(ctx context.Context, folder string, makeReady func() erro
 			if err := await(ctx, h.gone); err != nil {
 				return nil, err
 			}
-			if err := wait(ctx, 2*retry); err != nil {
+			if err := sleep(ctx, 2*retry); err != nil {
 				return nil, err
 			}
 		default:

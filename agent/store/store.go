@@ -28,6 +28,29 @@ type Store interface {
 	// the sequence goes on. A copy whose content is gone or known to be
 	// damaged is not verified.
 	List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error]
+	// Pruner returns the interface for pruning the store, or false if another
+	// product manages the retention of its copies. It is a method rather than a type
+	// assertion so that a new kind of store cannot be skipped by accident.
+	Pruner() (Pruner, bool)
+}
+
+// Pruner removes copies that no recovery needs.
+type Pruner interface {
+	// Entries is [Catalog.Entries].
+	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
+	// Prune removes the copies that [PlanPrune] selects and returns all decisions.
+	Prune(ctx context.Context, queueManager string, end End, needs ...recovery.Need) ([]Fate, error)
+}
+
+// Local is a store whose content is on a file system of this machine.
+type Local interface {
+	Store
+	// SharesFilesystem reports whether the store is on the same file system as
+	// logPath, in which case one failure would destroy both.
+	SharesFilesystem(logPath string) (bool, error)
+	// CheckLog returns ErrSameFilesystem if the store would reject segments of the
+	// log at logPath. An empty path means a remote log. CheckLog writes nothing.
+	CheckLog(logPath string) error
 }
 
 // Catalogue is a store with manifests: a [Directory] or a [Command].

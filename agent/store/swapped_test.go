@@ -10,10 +10,10 @@ import (
 
 // twoExtents keeps two extents of one length, as an archive of a log has them,
 // and gives the paths of their files.
-func twoExtents(t *testing.T, encoding string, pattern string) (d *Directory, first, second string, verify func(name string) error) {
+func twoExtents(t *testing.T, encoding string, pattern string) (d *Repository, first, second string, verify func(name string) error) {
 	t.Helper()
 	way := encodings[encoding]
-	d = newStore(t, func(s *Settings) { s.Compress = way.compress })
+	d = newStore(t, func(s *Config) { s.Compress = way.compress })
 	errs := map[string]func() error{}
 	for i := range 2 {
 		number := fmt.Sprintf("%07d", 7+i)

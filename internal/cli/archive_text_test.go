@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -82,7 +84,7 @@ func TestArchiveListShowsWhenCopiesWereMade(t *testing.T) {
 		{copyMade("AMQA000001", "", "2026-05-27-13.59.00.000000", 60), "STORE QUEUE MANAGER SEGMENT OPENED CLOSED MADE SIZE STATE",
 			" QM1 AMQA000001 2026-05-27-13.59.00.000000 2026-05-27-13.59.00.000000 1970-01-01T00:01:00Z "},
 	} {
-		vault, err := store.NewDirectory(store.Settings{Name: "vault", Path: t.TempDir()})
+		vault, err := dirstore.New(dirstore.Config{Name: "vault", Path: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -155,7 +157,7 @@ func archiveFor(log string) error {
 	vault := filepath.Join(log, "..", "..", "vault")
 	fmt.Println("archiving")
 	for {
-		v, err := store.NewDirectory(store.Settings{Name: "vault", Path: vault, SameFilesystem: true, Compress: true})
+		v, err := dirstore.New(dirstore.Config{Name: "vault", Path: vault, SameFilesystem: true, Compress: true})
 		if err != nil {
 			return err
 		}
@@ -175,7 +177,7 @@ func archiveFor(log string) error {
 	}
 }
 
-func archiveOne(v *store.Directory, name string) error {
+func archiveOne(v *dirstore.Store, name string) error {
 	f, err := os.Open(name)
 	if err != nil {
 		return err

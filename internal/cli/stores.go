@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store/cmdstore"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -39,7 +42,7 @@ func storeSchemas() map[string]schema.Schema {
 			{Name: "verify", Kind: schema.Strings, Required: true, Doc: "Command that makes sure that the archive has a copy."},
 			{Name: "restore", Kind: schema.Strings, Required: true, Doc: "Command that writes a segment to its standard output."},
 			{Name: "env", Kind: schema.Strings, Doc: "Names of the environment variables that the commands get."},
-			{Name: "timeout", Kind: schema.Duration, Default: store.DefaultTimeout, Min: int64(time.Second), Max: int64(7 * 24 * time.Hour), Doc: "How long a command may take."},
+			{Name: "timeout", Kind: schema.Duration, Default: cmdstore.DefaultTimeout, Min: int64(time.Second), Max: int64(7 * 24 * time.Hour), Doc: "How long a command may take."},
 			rate, library,
 		}},
 	}
@@ -88,7 +91,7 @@ func keeper(s policies.Store, unlimited bool) (store.Store, error) {
 	case externalStore:
 		return store.NewExternal(s.Name), nil
 	case commandStore:
-		return store.NewCommand(store.CommandSettings{
+		return cmdstore.New(cmdstore.Config{
 			Name: s.Name, Path: s.Path, Rate: rate, Env: settings.Strings("env"), Timeout: settings.Duration("timeout"),
 			Archive: settings.Strings("archive"), Verify: settings.Strings("verify"), Restore: settings.Strings("restore"),
 		})
@@ -97,7 +100,7 @@ func keeper(s policies.Store, unlimited bool) (store.Store, error) {
 		if s.Kind == saveFiles {
 			form = store.SaveFile
 		}
-		return store.NewDirectory(store.Settings{
+		return dirstore.New(dirstore.Config{
 			Name: s.Name, Path: s.Path, SameFilesystem: s.SameFilesystem, Form: form,
 			Compress: settings.Bool("compress"), Rate: rate, FullSpeed: unlimited,
 		})

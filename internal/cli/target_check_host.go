@@ -121,7 +121,7 @@ func existing(path string) string {
 // checkApart says whether a store lies on another file system than the log,
 // where both are on this machine and the store does not say that it may.
 func checkApart(s policies.Store, keeper store.Store, log string) (platform.Checked, bool) {
-	directory, ok := keeper.(*store.Directory)
+	directory, ok := keeper.(store.Local)
 	if !ok || log == "" || s.SameFilesystem {
 		return platform.Checked{}, false
 	}

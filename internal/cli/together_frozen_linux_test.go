@@ -118,7 +118,7 @@ func (p *process) running() bool {
 // still in the middle of a change keeps them all from it.
 func (k *killing) ledgerFree() bool {
 	k.t.Helper()
-	l, err := ledger.Open(k.t.Context(), k.path("state", ledgerName), ledger.Options{Patience: 100 * time.Millisecond})
+	l, err := ledger.Open(k.t.Context(), k.path("state", ledgerName), ledger.Options{BusyTimeout: 100 * time.Millisecond})
 	if err == nil {
 		_, err = l.Claim(k.t.Context(), ledger.Firing{Target: "PROBE", Task: "none", Run: "probe", By: "a test", For: time.Nanosecond})
 		err = errors.Join(err, l.Close())

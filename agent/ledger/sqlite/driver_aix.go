@@ -1,4 +1,4 @@
-package ledger
+package sqlite
 
 import (
 	"errors"
@@ -7,9 +7,9 @@ import (
 	_ "github.com/ncruces/go-sqlite3/driver" // registers itself with database/sql
 )
 
-// driverName is the name under which the SQLite of this platform stands with
+// DriverName is the name under which the SQLite of this platform stands with
 // database/sql. The usual one does not build for AIX.
-const driverName = "sqlite3"
+const DriverName = "sqlite3"
 
 // journalMode is a rollback journal here: this SQLite shares no memory between
 // processes on AIX, without which its WAL would serve a single one. Readers

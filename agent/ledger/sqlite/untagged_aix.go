@@ -1,6 +1,6 @@
 //go:build !sqlite3_dotlk
 
-package ledger
+package sqlite
 
 // Without this tag the SQLite of AIX takes no locks on files, and two processes
 // would write the ledger at once. So there is no such build.

@@ -1,6 +1,6 @@
 //go:build !aix
 
-package ledger
+package sqlite
 
 import (
 	"errors"
@@ -8,9 +8,9 @@ import (
 	"modernc.org/sqlite"
 )
 
-// driverName is the name under which the SQLite of this platform stands with
+// DriverName is the name under which the SQLite of this platform stands with
 // database/sql.
-const driverName = "sqlite"
+const DriverName = "sqlite"
 
 // journalMode lets readers read while one process writes.
 const journalMode = "WAL"

@@ -1,4 +1,4 @@
-package ledger
+package sqlite
 
 import (
 	"os"
@@ -14,7 +14,7 @@ func TestFolderOfAnotherUser(t *testing.T) {
 		t.Skip("only root can give a folder away")
 	}
 	folder := filepath.Join(t.TempDir(), "state")
-	l, err := Open(t.Context(), folder, Options{})
+	l, err := Open(t.Context(), folder, Options{}, insertRun)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func TestFolderOfAnotherUser(t *testing.T) {
 	if err := os.Chown(folder, 65534, 65534); err != nil {
 		t.Skip(err)
 	}
-	if _, err := Open(t.Context(), folder, Options{}); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") {
+	if _, err := Open(t.Context(), folder, Options{}, insertRun); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package store
+package cmdstore
 
 import (
 	"errors"
@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/mqhk/mqhk/agent/store"
 )
 
 // The places that an argument of a command may name, before and after the
@@ -42,16 +44,16 @@ func checkArguments(what string, arguments, known []string) error {
 
 // fill puts the facts of a manifest into the arguments. A name that would turn
 // an argument into an option is refused.
-func fill(arguments []string, m Manifest) ([]string, error) {
+func fill(arguments []string, m store.Manifest) ([]string, error) {
 	facts := map[string]string{
 		"queue_manager": m.QueueManager, "library": m.Library, "segment": m.Segment, "opened": m.Opened, "closed": m.Closed,
-		"key": encode(m.QueueManager) + "." + m.identity().stem(), "bytes": strconv.FormatInt(m.Bytes, 10), "sha256": m.SHA256,
+		"key": m.Key(), "bytes": strconv.FormatInt(m.Bytes, 10), "sha256": m.SHA256,
 	}
 	filled := make([]string, len(arguments))
 	for i, argument := range arguments {
 		filled[i] = place.ReplaceAllStringFunc(argument, func(p string) string { return facts[strings.Trim(p, "{}")] })
 		if strings.HasPrefix(filled[i], "-") && !strings.HasPrefix(argument, "-") {
-			return nil, fmt.Errorf("%w: argument %q would be the option %q", ErrSegment, argument, filled[i])
+			return nil, fmt.Errorf("%w: argument %q would be the option %q", store.ErrSegment, argument, filled[i])
 		}
 	}
 	return filled, nil

@@ -1,4 +1,4 @@
-package store
+package cmdstore
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/store"
 )
 
 const archiveWord = "site-archive-for-test"
@@ -51,16 +53,15 @@ func siteArchive(arguments []string) int {
 	return 0
 }
 
-// newCommand gives a store whose archive behaves in such ways.
-func newCommand(t *testing.T, archive, verify, restore string, change ...func(*CommandSettings)) (*Command, string) {
+// testConfig returns a configuration whose commands run fakeArchive in the given modes.
+func testConfig(t *testing.T, dir, archive, verify, restore string, change ...func(*Config)) Config {
 	t.Helper()
 	binary, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := t.TempDir()
-	s := CommandSettings{
-		Name: "tsm", Path: filepath.Join(t.TempDir(), "manifests"), Now: clock,
+	s := Config{
+		Name: "tsm", Path: filepath.Join(t.TempDir(), "manifests"),
 		Archive: []string{binary, archiveWord, archive, dir, "{key}"},
 		Verify:  []string{binary, archiveWord, verify, dir, "{key}", "{sha256}"},
 		Restore: []string{binary, archiveWord, restore, dir, "{key}"},
@@ -68,18 +69,25 @@ func newCommand(t *testing.T, archive, verify, restore string, change ...func(*C
 	for _, c := range change {
 		c(&s)
 	}
-	store, err := NewCommand(s)
+	return s
+}
+
+// newStore returns a store and the directory of its fake archive.
+func newCommand(t *testing.T, archive, verify, restore string, change ...func(*Config)) (*store.Repository, string) {
+	t.Helper()
+	dir := t.TempDir()
+	repo, err := New(testConfig(t, dir, archive, verify, restore, change...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return store, dir
+	return repo, dir
 }
 
 func TestCommand(t *testing.T) {
 	s, dir := newCommand(t, "archive", "verify", "restore")
-	content := someBytes(8, 1<<16)
-	c := put(t, s, receiver("AMQA000007"), facts(), content)
-	if again := put(t, s, receiver("AMQA000007"), facts(), content); again != c || one(t, s) != c {
+	content := bytes.Repeat([]byte("0123456789abcdef"), 1<<12)
+	c := put(t, s, content)
+	if again := put(t, s, content); again != c || one(t, s) != c {
 		t.Errorf("%+v and %+v", again, c)
 	}
 	if err := s.Verify(t.Context(), c); err != nil {
@@ -92,14 +100,18 @@ func TestCommand(t *testing.T) {
 	if err != nil || len(files) != 1 {
 		t.Fatal(files, err)
 	}
-	edit(t, files[0], flip)
+	damaged := bytes.Clone(content)
+	damaged[len(damaged)/2] ^= 1
+	if err := os.WriteFile(files[0], damaged, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	_, err = restored(s, c)
-	is(t, err, ErrDamaged)
-	is(t, s.Verify(t.Context(), c), ErrDamaged)
+	is(t, err, store.ErrDamaged)
+	is(t, s.Verify(t.Context(), c), store.ErrDamaged)
 	if one(t, s).Verified {
 		t.Error("listed as verified")
 	}
-	put(t, s, receiver("AMQA000007"), facts(), content)
+	put(t, s, content)
 	if !one(t, s).Verified {
 		t.Error("put again, and not verified")
 	}
@@ -116,7 +128,7 @@ func TestCommandThatFails(t *testing.T) {
 		{"environment", "verify", "exit status 3"},
 	} {
 		s, _ := newCommand(t, test.archive, test.verify, "restore")
-		_, err := s.Put(t.Context(), receiver("AMQA000007"), facts(), bytes.NewReader(make([]byte, 4<<20)))
+		_, err := s.Put(t.Context(), testSegment, testMetadata, bytes.NewReader(make([]byte, 4<<20)))
 		if err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %.300v, want %q", test.archive, err, test.want)
 		}
@@ -130,18 +142,18 @@ func TestCommandThatFails(t *testing.T) {
 }
 
 func TestCommandThatDoesNotEnd(t *testing.T) {
-	short := func(s *CommandSettings) { s.Timeout = 50 * time.Millisecond }
+	short := func(s *Config) { s.Timeout = 50 * time.Millisecond }
 	s, _ := newCommand(t, "wait", "wait", "wait", short)
-	_, err := s.Put(t.Context(), receiver("AMQA000007"), facts(), strings.NewReader("content"))
+	_, err := s.Put(t.Context(), testSegment, testMetadata, strings.NewReader("content"))
 	is(t, err, context.DeadlineExceeded)
-	k := s.kept.(keptElsewhere)
-	err = k.compare(t.Context(), whole(t), false)
-	if is(t, err, context.DeadlineExceeded); errors.Is(err, ErrDamaged) {
+	k := keptElsewhere{testConfig(t, t.TempDir(), "wait", "wait", "wait", short)}
+	err = k.Verify(t.Context(), testManifest(), false)
+	if is(t, err, context.DeadlineExceeded); errors.Is(err, store.ErrDamaged) {
 		t.Errorf("nobody knows: %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	k.settings.Timeout = time.Hour
-	content, err := k.open(ctx, whole(t))
+	content, err := k.Open(ctx, testManifest())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +167,7 @@ func TestCommandThatDoesNotEnd(t *testing.T) {
 
 func TestRestoreThatIsNotReadToItsEnd(t *testing.T) {
 	s, _ := newCommand(t, "archive", "verify", "restore")
-	c := put(t, s, receiver("AMQA000007"), facts(), make([]byte, 4<<20))
+	c := put(t, s, make([]byte, 4<<20))
 	content, err := s.Open(t.Context(), c)
 	if err != nil {
 		t.Fatal(err)
@@ -171,8 +183,8 @@ func TestRestoreThatIsNotReadToItsEnd(t *testing.T) {
 func TestCommandHasACleanEnvironment(t *testing.T) {
 	t.Setenv("DB_PASSWORD", "swordfish")
 	t.Setenv("DSM_DIR", "dsm")
-	s, _ := newCommand(t, "environment", "verify", "restore", func(s *CommandSettings) { s.Env = []string{"DSM_DIR"} })
-	_, err := s.Put(t.Context(), receiver("AMQA000007"), facts(), strings.NewReader("content"))
+	s, _ := newCommand(t, "environment", "verify", "restore", func(s *Config) { s.Env = []string{"DSM_DIR"} })
+	_, err := s.Put(t.Context(), testSegment, testMetadata, strings.NewReader("content"))
 	if text := fmt.Sprint(err); strings.Contains(text, "swordfish") || !strings.Contains(text, "DSM_DIR=dsm") {
 		t.Error(text)
 	}
@@ -185,18 +197,30 @@ func TestArguments(t *testing.T) {
 			t.Errorf("%q is taken", bad)
 		}
 	}
-	m := whole(t)
+	m := testManifest()
 	got, err := fill([]string{absolute, "--name={queue_manager}/{library}/{segment}", "-x", "{sha256}:{bytes}", "$({key})"}, m)
-	want := []string{absolute, "--name=ORDERS/QMORDERS/AMQA000007", "-x", m.SHA256 + ":102821888", "$(ORDERS." + m.identity().stem() + ")"}
+	want := []string{absolute, "--name=ORDERS/QMORDERS/AMQA000007", "-x", m.SHA256 + ":102821888", "$(ORDERS.QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7)"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("%q, %v", got, err)
 	}
 	m.Segment = "-rf"
 	_, err = fill([]string{absolute, "{segment}"}, m)
-	is(t, err, ErrSegment)
-	for _, s := range []CommandSettings{{}, {Name: "x", Path: "y"}} {
-		if _, err := NewCommand(s); err == nil {
+	is(t, err, store.ErrSegment)
+	for _, s := range []Config{{}, {Name: "x", Path: "y"}} {
+		if _, err := New(s); err == nil {
 			t.Errorf("%+v is taken", s)
 		}
+	}
+}
+
+func TestCopiesCannotBeRemoved(t *testing.T) {
+	s, _ := newCommand(t, "archive", "verify", "restore")
+	c := put(t, s, []byte("content"))
+	is(t, s.Remove(t.Context(), c), store.ErrNotRemoved)
+	if one(t, s) != c {
+		t.Error("the copy is no longer listed")
+	}
+	if _, ok := s.Pruner(); ok {
+		t.Error("a command store has a Pruner")
 	}
 }

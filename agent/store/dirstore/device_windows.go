@@ -1,4 +1,4 @@
-package store
+package dirstore
 
 import (
 	"path/filepath"

@@ -1,4 +1,4 @@
-package store
+package cmdstore
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/store"
+
 	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
@@ -24,7 +26,7 @@ const (
 
 // command makes a command ready: its arguments filled in, its environment
 // cleaned, ended with all that it started when the context ends.
-func (k keptElsewhere) command(ctx context.Context, arguments []string, m Manifest) (*exec.Cmd, error) {
+func (k keptElsewhere) command(ctx context.Context, arguments []string, m store.Manifest) (*exec.Cmd, error) {
 	filled, err := fill(arguments, m)
 	if err != nil {
 		return nil, err
@@ -43,7 +45,7 @@ func (k keptElsewhere) command(ctx context.Context, arguments []string, m Manife
 
 // run runs a command to its end. An exit status other than 0 is an
 // *exec.ExitError.
-func (k keptElsewhere) run(ctx context.Context, what string, arguments []string, m Manifest, input io.Reader) error {
+func (k keptElsewhere) run(ctx context.Context, what string, arguments []string, m store.Manifest, input io.Reader) error {
 	limited, cancel := context.WithTimeout(ctx, k.settings.Timeout)
 	defer cancel()
 	cmd, err := k.command(limited, arguments, m)
@@ -69,7 +71,7 @@ func (k keptElsewhere) outcome(ctx context.Context, what string, err error, said
 }
 
 // start starts a command whose output is read.
-func (k keptElsewhere) start(ctx context.Context, what string, arguments []string, m Manifest) (*process, error) {
+func (k keptElsewhere) start(ctx context.Context, what string, arguments []string, m store.Manifest) (*process, error) {
 	limited, cancel := context.WithTimeout(ctx, k.settings.Timeout)
 	cmd, err := k.command(limited, arguments, m)
 	if err != nil {

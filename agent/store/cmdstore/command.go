@@ -1,20 +1,23 @@
-package store
+// Package cmdstore implements stores of kind "command", which pass segments to the
+// site's archive product by running its commands. Manifests are kept locally.
+package cmdstore
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/store"
 )
 
-// CommandSettings are those of a store that hands segments to the site's own
+// Config are those of a store that hands segments to the site's own
 // archive. A command is a program with its absolute path and its arguments;
 // there is no shell. In an argument stand {queue_manager}, {library},
 // {segment}, {opened}, {closed}, {key} (a name for the copy that is safe as the
 // name of a file and of no other copy) and, but for Archive, {bytes} and
 // {sha256}.
-type CommandSettings struct {
+type Config struct {
 	Name string // what the policy calls the store
 	// Path is the folder of the manifests, as in [Settings]: they are kept
 	// here.
@@ -51,32 +54,22 @@ func DefaultEnv() []string {
 	}
 }
 
-// Command is a store that hands segments to the site's own archive: kind
-// "command".
-type Command struct{ catalogue }
-
-var _ Catalogue = (*Command)(nil)
-
-// NewCommand gives such a store. It starts nothing yet.
-func NewCommand(settings CommandSettings) (*Command, error) {
+// New returns a command store. It validates the commands but does not run them.
+func New(settings Config) (*store.Repository, error) {
 	if settings.Name == "" || settings.Path == "" {
-		return nil, errors.New("a store of commands needs a name, and a path for its manifests")
+		return nil, errors.New("a command store requires a name and a path for its manifests")
 	}
-	path, err := filepath.Abs(settings.Path)
-	if err = errors.Join(err, settings.check()); err != nil {
+	if err := settings.check(); err != nil {
 		return nil, fmt.Errorf("store %s: %w", settings.Name, err)
 	}
 	settings.Timeout = cmp.Or(max(settings.Timeout, 0), DefaultTimeout)
-	if settings.Now == nil {
-		settings.Now = time.Now
-	}
-	return &Command{catalogue{
-		name: settings.Name, path: path, files: newFolder(path), own: newFolders(lockIn(path)), turns: make(chan struct{}, 1), now: settings.Now, form: Plain,
-		pace: &pace{rate: settings.Rate}, full: true, kept: keptElsewhere{settings},
-	}}, nil
+	return store.NewRepository(store.Config{
+		Name: settings.Name, Path: settings.Path, Backend: keptElsewhere{settings}, Sequential: true,
+		Rate: settings.Rate, FullSpeed: true, Now: settings.Now,
+	})
 }
 
-func (s CommandSettings) check() error {
+func (s Config) check() error {
 	return errors.Join(
 		checkArguments("archive", s.Archive, placesBefore),
 		checkArguments("verify", s.Verify, placesAfter),

@@ -1,4 +1,4 @@
-package ledger
+package sqlite
 
 import (
 	"context"
@@ -132,51 +132,50 @@ CREATE TABLE sample_day (
 
 // migrate brings a file to the newest schema version. Of several processes
 // that open an older file at once, one does it.
-func (l *Ledger) migrate(ctx context.Context) error {
-	have, err := schemaVersion(ctx, l.db)
+func migrate(ctx context.Context, db *sql.DB) error {
+	have, err := schemaVersion(ctx, db)
 	if err != nil || have == len(migrations) {
 		return err
 	}
-	tx, err := l.db.BeginTx(ctx, nil)
+	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return fmt.Errorf("bringing the schema up to date: %w", explain(err))
+		return fmt.Errorf("bringing the schema up to date: %w", Classify(err))
 	}
-	defer undo(tx)
+	defer func() { _ = tx.Rollback() }()
 	if have, err = schemaVersion(ctx, tx); err != nil {
 		return err
 	}
 	for version := have; version < len(migrations); version++ {
 		if _, err := tx.ExecContext(ctx, migrations[version]); err != nil {
-			return fmt.Errorf("bringing the schema from version %d to %d: %w", version, version+1, explain(err))
+			return fmt.Errorf("bringing the schema from version %d to %d: %w", version, version+1, Classify(err))
 		}
 	}
 	if _, err := tx.ExecContext(ctx, fmt.Sprintf("PRAGMA user_version = %d", len(migrations))); err != nil {
-		return fmt.Errorf("setting the schema version: %w", explain(err))
+		return fmt.Errorf("setting the schema version: %w", Classify(err))
 	}
 	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("bringing the schema up to date: %w", explain(err))
+		return fmt.Errorf("bringing the schema up to date: %w", Classify(err))
 	}
 	return nil
 }
 
-// querier is a database, a connection or a transaction, to be asked.
+// querier is a *sql.DB or *sql.Tx.
 type querier interface {
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
 // schemaVersion gives the version of the file. One that is no ledger is
-// ErrForeign, one of a later version is Newer.
+// ErrNotLedger, one of a later version is VersionError.
 func schemaVersion(ctx context.Context, q querier) (int, error) {
 	var mark, version int
 	err := q.QueryRowContext(ctx, "SELECT application_id, user_version FROM pragma_application_id, pragma_user_version").Scan(&mark, &version)
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf("reading the schema version: %w", explain(err))
+		return 0, fmt.Errorf("reading the schema version: %w", Classify(err))
 	case mark != applicationID:
-		return 0, ErrForeign
+		return 0, ErrNotLedger
 	case version > len(migrations):
-		return 0, &Newer{Have: version, Know: len(migrations)}
+		return 0, &VersionError{Found: version, Supported: len(migrations)}
 	}
 	return version, nil
 }

@@ -1,0 +1,237 @@
+// Package sqlite creates, opens and migrates the SQLite database of a ledger.
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/shell"
+)
+
+// FileName is the name of the database file in the state directory. SQLite
+// creates auxiliary files next to it while it is open.
+const FileName = "ledger.db"
+
+const (
+	defaultBusyTimeout = 10 * time.Second // transactions take milliseconds
+	maxConnections     = 4                // one writer and a few readers
+	exclusiveLocking   = "locking_mode(EXCLUSIVE)"
+	groupOrOtherWrite  = 0o022
+)
+
+// Options configure the connections to a database.
+type Options struct {
+	// BusyTimeout is how long to wait for another process's lock. Zero means 10 s.
+	BusyTimeout time.Duration
+	// Pragmas are additional pragmas to run on every connection.
+	Pragmas []string
+
+	immutable bool // read the file without locks or a WAL
+}
+
+// Open opens the database in dir and migrates it to the current schema. If
+// necessary it creates dir with mode 0700 and the database with mode 0600.
+// initialize is called on a new database before other processes can see it.
+func Open(ctx context.Context, dir string, options Options, initialize func(*sql.DB) error) (*sql.DB, error) {
+	if err := prepareDir(dir); err != nil {
+		return nil, err
+	}
+	path := filepath.Join(dir, FileName)
+	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
+		if err := create(ctx, dir, options, initialize); err != nil {
+			return nil, err
+		}
+	}
+	db, err := connect(path, options)
+	if err != nil {
+		return nil, err
+	}
+	if err := migrate(ctx, db); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return db, nil
+}
+
+// prepareDir creates dir durably, or checks the owner and mode of an existing one.
+func prepareDir(dir string) error {
+	info, err := os.Stat(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		absolute, err := filepath.Abs(dir)
+		if err != nil {
+			return err
+		}
+		return fsys.At(filepath.Dir(absolute)).MkdirAll(filepath.Base(absolute))
+	}
+	switch {
+	case err != nil:
+		return err
+	case !info.IsDir():
+		return fmt.Errorf("%s is not a directory", dir)
+	case runtime.GOOS != "windows" && info.Mode().Perm()&groupOrOtherWrite != 0:
+		remedy, ok := shell.Line("chmod", "go-w", dir)
+		if !ok { // the path is not printable
+			remedy = "remove write permission for group and others"
+		}
+		return fmt.Errorf("the directory is writable by other users (mode %04o), who could change what mqhk deletes; %s", info.Mode().Perm(), remedy)
+	}
+	if err := checkOwner(info); err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	return nil
+}
+
+// create builds a database under a temporary name and links it into place. Other
+// processes never see an incomplete database, and if several race, the first wins.
+func create(ctx context.Context, dir string, options Options, initialize func(*sql.DB) error) error {
+	path := filepath.Join(dir, "new-"+rand.Text()+".db")
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600) // SQLite uses the same mode for auxiliary files
+	switch {
+	case errors.Is(err, os.ErrPermission):
+		return fmt.Errorf("%w: %w", ErrReadOnly, err)
+	case err != nil:
+		return err
+	}
+	defer os.Remove(path)
+	if err := file.Close(); err != nil {
+		return err
+	}
+	if err := populate(ctx, path, options, initialize); err != nil {
+		return fmt.Errorf("creating an empty ledger: %w", err)
+	}
+	if err := os.Link(path, filepath.Join(dir, FileName)); err != nil && !errors.Is(err, os.ErrExist) {
+		return err
+	}
+	return fsys.At(dir).SyncDir(".")
+}
+
+// populate turns the empty file at path into a ledger database.
+func populate(ctx context.Context, path string, options Options, initialize func(*sql.DB) error) (err error) {
+	db, err := connect(path, options)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, Classify(db.Close())) }()
+	for _, pragma := range []string{"journal_mode = " + journalMode, fmt.Sprintf("application_id = %d", applicationID)} {
+		if _, err := db.ExecContext(ctx, "PRAGMA "+pragma); err != nil {
+			return Classify(err)
+		}
+	}
+	if err := migrate(ctx, db); err != nil {
+		return err
+	}
+	return initialize(db)
+}
+
+// ReadOnlyDB is a database opened by [OpenReadOnly].
+type ReadOnlyDB struct {
+	*sql.DB
+	Version  int  // schema version, which may be older than the current one
+	DiskFull bool // the file system was full when the database was opened
+}
+
+// OpenReadOnly opens the database in dir for reading, without migrating it. It
+// works on a full or read-only file system.
+func OpenReadOnly(ctx context.Context, dir string, options Options) (ReadOnlyDB, error) {
+	path := filepath.Join(dir, FileName)
+	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
+		return ReadOnlyDB{}, ErrNotExist
+	}
+	options.Pragmas = append(slices.Clip(options.Pragmas), "query_only(1)")
+	db, err := connectReadOnly(ctx, path, options)
+	diskFull := errors.Is(err, ErrFull)
+	if !diskFull && !errors.Is(err, ErrReadOnly) {
+		return db, err
+	}
+	// Even a reader creates the WAL index, which fails on a full or read-only file
+	// system. Without a WAL the database file is complete; with one, exclusive
+	// locking keeps the index in memory (sqlite.org/wal.html#noshm).
+	if isEmpty(path+"-wal") && isEmpty(path+"-journal") {
+		options.immutable = true
+	} else {
+		options.Pragmas = append(options.Pragmas, exclusiveLocking)
+	}
+	db, err = connectReadOnly(ctx, path, options)
+	db.DiskFull = diskFull
+	return db, err
+}
+
+// isEmpty reports whether a file is empty or does not exist.
+func isEmpty(path string) bool {
+	info, err := os.Stat(path)
+	return errors.Is(err, os.ErrNotExist) || err == nil && info.Size() == 0
+}
+
+func connectReadOnly(ctx context.Context, path string, options Options) (ReadOnlyDB, error) {
+	db, err := connect(path, options)
+	if err != nil {
+		return ReadOnlyDB{}, err
+	}
+	if slices.Contains(options.Pragmas, exclusiveLocking) {
+		db.SetMaxOpenConns(1)
+	}
+	version, err := schemaVersion(ctx, db)
+	if err != nil {
+		return ReadOnlyDB{}, errors.Join(err, db.Close())
+	}
+	return ReadOnlyDB{DB: db, Version: version}, nil
+}
+
+func connect(path string, options Options) (*sql.DB, error) {
+	db, err := sql.Open(DriverName, dataSourceName(path, options))
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(maxConnections)
+	db.SetMaxIdleConns(maxConnections)
+	return db, nil
+}
+
+// dataSourceName returns a URI that both drivers accept.
+//
+// synchronous=FULL makes commits durable. Immediate transactions take the write
+// lock at BEGIN, where SQLite can still wait for it (sqlite.org/isolation.html).
+// Readers also use mode=rw, because mode=ro leaves the WAL files behind on close
+// (sqlite.org/wal.html#readonly); SQLite opens a write-protected file read-only.
+func dataSourceName(path string, options Options) string {
+	timeout := cmp.Or(options.BusyTimeout, defaultBusyTimeout)
+	query := url.Values{"mode": {"rw"}, "_txlock": {"immediate"}}
+	query.Add("_pragma", "busy_timeout("+strconv.FormatInt(timeout.Milliseconds(), 10)+")")
+	query.Add("_pragma", "synchronous(FULL)")
+	query.Add("_pragma", "foreign_keys(1)")
+	query.Add("_pragma", "trusted_schema(0)")
+	for _, pragma := range options.Pragmas {
+		query.Add("_pragma", pragma)
+	}
+	if options.immutable {
+		query.Set("immutable", "1")
+	}
+	location := url.URL{Scheme: "file", OmitHost: true, Path: filepath.ToSlash(path), RawQuery: query.Encode()}
+	return location.String()
+}
+
+// CheckIntegrity runs SQLite's integrity check on the audit log table or on all
+// tables. It returns a description of the corruption, or "" if there is none.
+func CheckIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) (string, error) {
+	query := "PRAGMA integrity_check(trail)"
+	if allTables {
+		query = "PRAGMA integrity_check(1)" // stop at the first error
+	}
+	var result string
+	if err := tx.QueryRowContext(ctx, query).Scan(&result); err != nil || result == "ok" {
+		return "", Classify(err)
+	}
+	return strings.Join(strings.Fields(result), " "), nil
+}

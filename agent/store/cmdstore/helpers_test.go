@@ -1,0 +1,87 @@
+package cmdstore
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"testing"
+
+	"go.uber.org/goleak"
+
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// TestMain also lets the test binary act as the archive commands.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == archiveWord {
+		os.Exit(siteArchive(os.Args[2:]))
+	}
+	goleak.VerifyTestMain(m)
+}
+
+var (
+	testSegment  = recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000007"}, State: recovery.Online}
+	testMetadata = store.Facts{Opened: "2026-05-27-12.20.00.000000", Closed: "2026-05-27-13.59.00.000000", First: "9120044", Last: "9531915"}
+)
+
+func testManifest() store.Manifest {
+	return store.Manifest{
+		QueueManager: "ORDERS", Library: "QMORDERS", Segment: "AMQA000007", Opened: testMetadata.Opened, Closed: testMetadata.Closed,
+		Bytes: 102821888, SHA256: digestOf([]byte("content")),
+	}
+}
+
+func digestOf(b []byte) string { return fmt.Sprintf("%x", sha256.Sum256(b)) }
+
+func put(t *testing.T, s store.Store, content []byte) recovery.Copy {
+	t.Helper()
+	c, err := s.Put(t.Context(), testSegment, testMetadata, bytes.NewReader(content))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// restored gives what a copy holds.
+func restored(s store.Store, c recovery.Copy) ([]byte, error) {
+	content, err := s.Open(context.Background(), c)
+	if err != nil {
+		return nil, err
+	}
+	b, err := io.ReadAll(content)
+	return b, errors.Join(err, content.Close())
+}
+
+// listed gives all copies and all errors of a store.
+func listed(s store.Store, queueManager string) (copies []recovery.Copy, problems []error) {
+	for c, err := range s.List(context.Background(), queueManager) {
+		if err != nil {
+			problems = append(problems, err)
+		} else {
+			copies = append(copies, c)
+		}
+	}
+	return copies, problems
+}
+
+// one gives the only copy that is listed.
+func one(t *testing.T, s store.Store) recovery.Copy {
+	t.Helper()
+	copies, problems := listed(s, "ORDERS")
+	if len(copies) != 1 || len(problems) != 0 {
+		t.Fatalf("listed %+v, %v", copies, problems)
+	}
+	return copies[0]
+}
+
+func is(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Errorf("got %v, want %v", err, want)
+	}
+}

@@ -1,0 +1,86 @@
+// Package dirstore implements stores of kind "directory" and "savf", which
+// archive segments to a local directory.
+package dirstore
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/store"
+)
+
+// Config configures a directory store.
+type Config struct {
+	// Name is the name of the store in the configuration.
+	Name string
+	// Path is the directory. The first Put creates it with mode 0700. An existing
+	// directory must not be accessible to other users.
+	Path string
+	// SameFilesystem allows the store to be on the same file system as the log.
+	SameFilesystem bool
+	// Form is the default form of archived content. Empty means [store.Plain].
+	Form store.Form
+	// Compress enables zstd compression.
+	Compress bool
+	// Rate and FullSpeed control throttling; see [store.Config].
+	Rate      int64
+	FullSpeed bool
+	// Now returns the current time. Nil means time.Now.
+	Now func() time.Time
+}
+
+// Store is a store in a local directory.
+type Store struct {
+	*store.Repository
+	allowSameFilesystem bool
+}
+
+var _ store.Local = (*Store)(nil)
+
+// New returns a directory store. It does not access the file system.
+func New(config Config) (*Store, error) {
+	s := &Store{allowSameFilesystem: config.SameFilesystem}
+	var err error
+	s.Repository, err = store.NewRepository(store.Config{
+		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress,
+		Rate: config.Rate, FullSpeed: config.FullSpeed, Now: config.Now, CheckLog: s.CheckLog,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// CheckLog implements [store.Local].
+func (s *Store) CheckLog(logPath string) error {
+	if logPath == "" || s.allowSameFilesystem {
+		return nil
+	}
+	same, err := s.SharesFilesystem(logPath)
+	if err == nil && same {
+		err = store.ErrSameFilesystem
+	}
+	return err
+}
+
+// SharesFilesystem implements [store.Local]. If the store's directory does not
+// exist yet, its nearest existing ancestor is used.
+func (s *Store) SharesFilesystem(logPath string) (bool, error) {
+	dir := s.Path()
+	for {
+		_, err := os.Stat(dir)
+		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
+			break
+		}
+		dir = filepath.Dir(dir)
+	}
+	same, err := sameDevice(dir, logPath)
+	if err != nil {
+		return false, fmt.Errorf("comparing the file systems of %s and %s: %w", dir, logPath, err)
+	}
+	return same, nil
+}

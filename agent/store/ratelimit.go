@@ -1,0 +1,60 @@
+package store
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+// defaultLogRate is the default limit for reading a local log, in bytes per
+// second. It is above the sustained write rate of a log and leaves disk bandwidth
+// for the queue manager.
+const defaultLogRate = 100 << 20
+
+// A throttled read is limited to 1/16 s of data, within these bounds in bytes.
+const (
+	minReadSize = 512
+	maxReadSize = 256 << 10
+)
+
+// newLimiter returns a limiter for the given rate, or nil if there is no limit.
+func newLimiter(bytesPerSecond int64) *rate.Limiter {
+	if bytesPerSecond <= 0 {
+		return nil
+	}
+	return rate.NewLimiter(rate.Limit(bytesPerSecond), int(min(max(bytesPerSecond/16, minReadSize), maxReadSize)))
+}
+
+// throttledReader limits the read rate and fails once its context is done.
+type throttledReader struct {
+	ctx     context.Context
+	src     io.Reader
+	limiter *rate.Limiter // nil means no limit
+}
+
+func (r *throttledReader) Read(b []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	if r.limiter == nil {
+		return r.src.Read(b)
+	}
+	n, err := r.src.Read(b[:min(len(b), r.limiter.Burst())])
+	// WaitN would fail before the deadline, with an error that is not the context's.
+	if delay := r.limiter.ReserveN(time.Now(), n).Delay(); delay > 0 && err == nil {
+		err = sleep(r.ctx, delay)
+	}
+	return n, err
+}
+
+// sleep waits for d or until ctx is done.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
