@@ -187,17 +187,10 @@ func (m ibmiManager) show(st *ManagerStatus) {
 func showWork(m *qmgr.Manager) *Work {
 	w := &Work{}
 	for _, q := range m.Queues() {
-		w.Queues++
-		w.Messages += q.Depth
-		if q.Damaged {
-			w.Damaged++
-		}
+		w.addQueue(q.Depth, q.Damaged)
 	}
 	for _, t := range m.Transactions() {
-		w.UnitsOfWork++
-		if !t.Started.IsZero() && (w.Oldest.IsZero() || t.Started.Before(w.Oldest)) {
-			w.Oldest = t.Started
-		}
+		w.addUnit(t.Started)
 	}
 	return w
 }

@@ -186,17 +186,10 @@ func (m multiManager) showWork() *Work {
 		if strings.HasPrefix(q.Name, "SYSTEM.") {
 			continue
 		}
-		w.Queues++
-		w.Messages += q.Depth
-		if q.Damaged {
-			w.Damaged++
-		}
+		w.addQueue(q.Depth, q.Damaged)
 	}
 	for _, t := range m.Transactions() {
-		w.UnitsOfWork++
-		if !t.Started.IsZero() && (w.Oldest.IsZero() || t.Started.Before(w.Oldest)) {
-			w.Oldest = t.Started
-		}
+		w.addUnit(t.Started)
 	}
 	return w
 }

@@ -79,6 +79,22 @@ type Work struct {
 	Oldest time.Time `json:"oldest_unit_of_work,omitzero"`
 }
 
+func (w *Work) addQueue(depth int, isDamaged bool) {
+	w.Queues++
+	w.Messages += depth
+	if isDamaged {
+		w.Damaged++
+	}
+}
+
+// addUnit counts a unit of work. started is zero if it has no log record yet.
+func (w *Work) addUnit(started time.Time) {
+	w.UnitsOfWork++
+	if !started.IsZero() && (w.Oldest.IsZero() || started.Before(w.Oldest)) {
+		w.Oldest = started
+	}
+}
+
 // Point is a published recovery point. A receiver of ten asterisks is not on
 // the system.
 type Point struct {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/wording"
 )
 
 var _ mq.Asker = (*Machine)(nil)
@@ -104,7 +104,7 @@ func failure(q mq.Question, err error) error {
 	case errors.As(err, new(*mq.NotAnswered)), errors.As(err, new(*mq.Failed)):
 		return err
 	case errors.Is(err, fs.ErrNotExist) && q.Language == mq.File:
-		t := wording.Of("CPFA0A9")
+		t := msgtable.Of("CPFA0A9")
 		return &mq.Failed{Question: q, Body: []byte("CPFA0A9: " + t.Fill(q.Text) + "\n")}
 	case errors.As(err, &escaped):
 		return &mq.Failed{Question: q, Body: []byte(escaped.ID + ": " + escaped.Text + "\n")}

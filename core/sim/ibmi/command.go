@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/wording"
 )
 
 // command is one row of the table of commands.
@@ -31,7 +31,7 @@ type call struct {
 
 // note sends a message of the table to the job.
 func (c *call) note(kind NoteKind, id string, args ...any) {
-	t := wording.Of(id)
+	t := msgtable.Of(id)
 	c.result.Messages = append(c.result.Messages, Note{ID: id, Text: t.Fill(args...), Kind: kind})
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/ibmi/wording"
 )
 
 // attribute is one attribute of what a DISPLAY shows; an empty value is
@@ -65,10 +65,10 @@ func (m viewer) askMQSC(q mq.Question) ([]byte, error) {
 		return nil, err
 	}
 	if !m.mayAdminister(m.user) {
-		return nil, &mq.Failed{Question: q, Body: []byte("AMQ8135E: " + wording.Of("AMQ8135").Text + "\n")}
+		return nil, &mq.Failed{Question: q, Body: []byte("AMQ8135E: " + msgtable.Of("AMQ8135").Text + "\n")}
 	}
 	if !running(manager) {
-		t := wording.Of("AMQ8146")
+		t := msgtable.Of("AMQ8146")
 		return nil, &mq.Failed{Question: q, Body: []byte("AMQ8146E: " + t.Fill(manager.Name()) + "\n")}
 	}
 	command, err := mqsc.ParseCommand(q.Text)

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
@@ -107,7 +107,7 @@ func model(o engine.Object, all []engine.Object) map[string]string {
 
 // definition gives the command that makes an object. What is as usual is left
 // out unless all is wanted, or the object that it is made like has it otherwise.
-func definition(l level.Level, o engine.Object, like map[string]string, all bool) string {
+func definition(l mqversion.Level, o engine.Object, like map[string]string, all bool) string {
 	c := objects.Of(o.Ref.Kind)
 	lines := []string{"DEFINE " + c.MQSC + "(" + quoted(o.Ref.Name) + ")"}
 	switch o.Ref.Kind {

@@ -10,9 +10,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
-	"github.com/mqhk/mqhk/core/sim/multi/quota"
+	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -53,7 +53,7 @@ const (
 type Host struct {
 	opts     Options
 	disk     *quota.Disk
-	level    level.Level
+	level    mqversion.Level
 	state    hostState
 	managers []*qmgr.Manager
 	lost     []lostManager
@@ -153,12 +153,12 @@ func newHost(o Options, s hostState) *Host {
 // nothing of it, so that a host whose file system is full can be left.
 func (h *Host) fileSystem(d fsys.FS) *quota.Disk {
 	limited := quota.New(d, dataFolder, h.state.FileSystem)
-	limited.Except(qmgr.OwnFile)
+	limited.Exclude(qmgr.OwnFile)
 	return limited
 }
 
 func (h *Host) setLevel() (err error) {
-	h.level, err = level.Parse(h.state.Release)
+	h.level, err = mqversion.Parse(h.state.Release)
 	return err
 }
 
@@ -247,7 +247,6 @@ func (h *Host) Room() (size, free int64, limited bool) {
 func (h *Host) Limit(free int64) error {
 	size := int64(0)
 	if free >= 0 {
-		h.disk.Resize(1) // so that it counts
 		size = max(1, h.disk.Used()+free)
 	}
 	h.disk.Resize(size)
@@ -272,17 +271,6 @@ func (h *Host) Suspend(ctx context.Context) error {
 	for _, m := range h.managers {
 		if m.Engine() != nil {
 			failed = errors.Join(failed, m.Suspend(ctx))
-		}
-	}
-	return failed
-}
-
-// Resume goes on with the queue managers that were suspended.
-func (h *Host) Resume(ctx context.Context) error {
-	var failed error
-	for _, m := range h.managers {
-		if m.Suspended() {
-			failed = errors.Join(failed, m.Resume(ctx))
 		}
 	}
 	return failed

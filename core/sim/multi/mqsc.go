@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
 	"github.com/mqhk/mqhk/core/sim/multi/dmpmqlog"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 	"github.com/mqhk/mqhk/core/wal"
@@ -80,7 +80,7 @@ func dumpLog(c *call) int {
 	var err error
 	for flag, to := range map[string]*wal.LSN{"s": &opts.Start, "e": &opts.End} {
 		if err == nil && c.flags.has(flag) {
-			*to, err = logged.ParseLSN(c.flags.value(flag))
+			*to, err = logformat.ParseLSN(c.flags.value(flag))
 		}
 	}
 	switch {

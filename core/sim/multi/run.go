@@ -104,9 +104,6 @@ func commands() map[string]command {
 	return all
 }
 
-// Commands gives the names of the control commands that [Host.Run] carries out.
-func Commands() []string { return slices.Sorted(maps.Keys(commands())) }
-
 // Run carries out a control command: its name, with or without a folder in
 // front, and its arguments as a shell hands them over.
 func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {

@@ -84,9 +84,6 @@ func (s *State) Profile() Profile {
 	return p
 }
 
-// Seed gives the seed that was given to [New].
-func (s *State) Seed() uint64 { return s.at.Seed }
-
 // Until gives the time up to which the applications have worked.
 func (s *State) Until() time.Time { return s.at.Until }
 

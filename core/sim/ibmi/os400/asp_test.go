@@ -77,7 +77,8 @@ func TestStorageIsCounted(t *testing.T) {
 	if err := d.Remove("a/none"); err == nil {
 		t.Error("what is not there was removed")
 	}
-	tracked := b.sys.asp.used
+	free, _ := b.sys.asp.CachedFree(".")
+	tracked := b.sys.asp.Size() - free
 	if counted := b.sys.Storage().Used; counted != tracked {
 		t.Errorf("%d bytes were counted, there are %d", tracked, counted)
 	}

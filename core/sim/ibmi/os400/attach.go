@@ -30,7 +30,7 @@ func (s *System) attach(st *state, j *journal, id ID, reset bool) {
 // detach ends a receiver. What it takes is what it will always take.
 func (s *System) detach(r *receiver) {
 	r.Status, r.Detach = Online, s.second()
-	r.Size = s.asp.size(s.FileOf(r.ID))
+	r.Size = s.asp.FileSize(s.FileOf(r.ID))
 }
 
 // open notes where the attached receiver was begun. That is where the last

@@ -158,7 +158,7 @@ func (l *Log) Threshold() int64 {
 // storage that it takes.
 func (l *Log) Due() bool {
 	s := l.sys
-	return s.asp.size(s.FileOf(l.attached().ID)) > l.Threshold()+receiverHead
+	return s.asp.FileSize(s.FileOf(l.attached().ID)) > l.Threshold()+receiverHead
 }
 
 func (l *Log) attached() receiver {

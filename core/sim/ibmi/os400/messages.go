@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/mqhk/mqhk/core/sim/ibmi/wording"
+	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 )
 
 // Error is an escape message: a command that was refused.
@@ -33,7 +33,7 @@ func Escape(id string, object ID, args ...any) *Error {
 			e.Err, args[i] = err, err.Error()
 		}
 	}
-	e.Text = wording.Of(id).Fill(variables(object, args)...)
+	e.Text = msgtable.Of(id).Fill(variables(object, args)...)
 	return e
 }
 
@@ -50,7 +50,7 @@ func variables(object ID, args []any) []any {
 
 // message makes a message for a queue of a row of the table.
 func message(id string, object ID, args ...any) Message {
-	t := wording.Of(id)
+	t := msgtable.Of(id)
 	kind := Informational
 	if t.Reply != "" {
 		kind = Inquiry

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/sim/ibmi/wording"
+	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 )
 
 // An inquiry takes its default reply.
 func TestDefaultReplies(t *testing.T) {
 	for id, allowed := range replies {
-		if reply := wording.Of(id).Reply; !slices.Contains(allowed, reply) {
+		if reply := msgtable.Of(id).Reply; !slices.Contains(allowed, reply) {
 			t.Errorf("%s does not take its default reply %q", id, reply)
 		}
 	}

@@ -84,7 +84,7 @@ func (b *bench) afterCrash(when string, forced int) {
 		b.t.Fatalf("%s: %d were gone for good, %s is left", when, forced, b.names())
 	}
 	for _, r := range all {
-		if b.sys.asp.size(b.sys.FileOf(r.ID)) == 0 {
+		if b.sys.asp.FileSize(b.sys.FileOf(r.ID)) == 0 {
 			b.t.Fatalf("%s: the file of %s is gone and it is listed", when, r.ID)
 		}
 	}
@@ -105,7 +105,7 @@ func (b *bench) afterCrash(when string, forced int) {
 func TestChangesAreWrittenAnewNowAndThen(t *testing.T) {
 	b := newBench(t, JournalSpec{}, Settings{})
 	b.fill(2)
-	size := func(name string) int64 { return b.sys.asp.size(name) }
+	size := func(name string) int64 { return b.sys.asp.FileSize(name) }
 	most := int64(0)
 	for i := range 2000 {
 		before := size(changesName)

@@ -33,7 +33,7 @@ func (s *System) ReadFile(name string) ([]byte, error) {
 
 // writeWhole replaces a file, or makes it, within the limit of the ASP.
 func (s *System) writeWhole(name string, content []byte) error {
-	if err := s.asp.room(name, int64(len(content))-s.asp.size(name)); err != nil {
+	if err := s.asp.CheckFree(name, int64(len(content))-s.asp.FileSize(name)); err != nil {
 		return fmt.Errorf("replacing %s: %w", name, err)
 	}
 	return fsys.Replace(s.reserve(), name, content)

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -19,7 +20,7 @@ import (
 // programs are called without any lock of the system.
 type System struct {
 	opts   Options
-	asp    *asp
+	asp    *quota.Disk // the system ASP: all files below the root
 	queues *queues
 
 	current  atomic.Pointer[state]
@@ -91,24 +92,26 @@ func newSystem(opts Options, st *state) *System {
 	if opts.NoSync {
 		opts.Disk = fsys.NoSync(opts.Disk)
 	}
-	s := &System{opts: opts, asp: newASP(opts.Disk, st.Settings.Capacity), logs: map[ID]*Log{}}
+	s := &System{opts: opts, asp: quota.New(opts.Disk, ".", st.Settings.Capacity), logs: map[ID]*Log{}}
 	s.queues = newQueues(s.reserve())
 	s.current.Store(st)
 	s.security.Store(noSecurity())
 	for _, library := range st.Libraries {
-		s.asp.know(folder(library))
+		s.asp.TrackDir(folder(library))
 	}
 	return s
 }
 
 func (s *System) state() *state { return s.current.Load() }
 
-// reserve is the disk for the system's own files.
-func (s *System) reserve() fsys.FS { return aspDisk{s.asp, true} }
+// reserve returns the disk for the system's own files (state, message queues).
+// Its writes are never refused: a full ASP must not prevent the system from
+// notifying the operator, or the operator from freeing space.
+func (s *System) reserve() fsys.FS { return s.asp.Privileged() }
 
 // Disk gives the disk with the limit of the ASP: a write that needs more than
 // is free is an error that wraps syscall.ENOSPC, and writes nothing.
-func (s *System) Disk() fsys.FS { return aspDisk{s.asp, false} }
+func (s *System) Disk() fsys.FS { return s.asp }
 
 // Settings gives what the system was made with. The capacity is that of now.
 func (s *System) Settings() Settings { return s.state().Settings }
@@ -121,7 +124,14 @@ func (s *System) second() time.Time { return s.Now().Truncate(time.Second) }
 
 // Storage gives the size of the system ASP, and what its files take. Without
 // a limit Total and Free are zero.
-func (s *System) Storage() Storage { return s.asp.storage() }
+func (s *System) Storage() Storage {
+	total, used := s.asp.Size(), s.asp.Used()
+	return Storage{Total: total, Used: used, Free: max(0, total-used)}
+}
+
+// Unlimited calls fn with the ASP limit suspended, for files that only the
+// simulator needs. The saved limit is not changed, so it survives a crash.
+func (s *System) Unlimited(fn func() error) error { return s.asp.WithoutLimit(fn) }
 
 // SetCapacity gives the ASP another size in bytes, smaller than what is used
 // too; zero takes the limit away. A full ASP is made with it.
@@ -136,7 +146,7 @@ func (s *System) SetCapacity(bytes int64) error {
 	if err != nil {
 		return fmt.Errorf("setting the capacity of the ASP: %w", err)
 	}
-	s.asp.limit(bytes)
+	s.asp.Resize(bytes)
 	return nil
 }
 

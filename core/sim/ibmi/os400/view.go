@@ -69,7 +69,7 @@ func (s *System) view(st *state, r receiver, now live) Receiver {
 		Associated: r.Associated, Start: r.Start, End: r.End, LockedBy: slices.Clone(st.locks[r.ID]), Size: r.Size,
 	}
 	if v.Size == 0 && r.Status != Freed {
-		v.Size = s.asp.size(s.FileOf(r.ID))
+		v.Size = s.asp.FileSize(s.FileOf(r.ID))
 	}
 	if count > 0 {
 		v.First, v.Last = r.Sequence, r.Sequence+count-1

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/mqhk/mqhk/core/sim/applications"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
@@ -58,7 +57,7 @@ type Manager struct {
 
 	// applications are those of the units of work that have not ended; kept
 	// has them as they were when it was written.
-	applications *applications.Table
+	applications *engine.ApplicationTable
 
 	mu   sync.Mutex
 	kept kept
@@ -69,9 +68,6 @@ func (m *Manager) Name() string { return m.spec.Name }
 
 // Library gives MQMLIB.
 func (m *Manager) Library() string { return m.spec.Library }
-
-// Spec gives what the queue manager was made with, defaults filled in.
-func (m *Manager) Spec() Spec { return m.spec }
 
 // Journal gives the queue manager's journal, AMQxJRN in its library.
 func (m *Manager) Journal() os400.ID {

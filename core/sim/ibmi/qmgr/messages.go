@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/wording"
 )
 
 // The program and the user that send messages: the checkpoint process and the
@@ -30,7 +30,7 @@ func (f fields) at(t time.Time) fields {
 // message makes a message of the table. In the old form the two messages of
 // the recovery points carry the time alone.
 func message(id string, f fields, old bool) os400.Message {
-	m := wording.Of(id)
+	m := msgtable.Of(id)
 	text, data := m.Say(f, old)
 	return os400.Message{
 		ID: id, Kind: os400.Informational, Severity: m.Severity,

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/sim/due"
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
@@ -111,13 +110,13 @@ func (m *Manager) due() occasionName {
 	if m.owner.changed.Load() {
 		return onChange
 	}
-	if records < due.IntervalOperations {
+	if records < engine.MinIntervalOperations {
 		return "" // the rest takes a look at all objects
 	}
-	switch due.Checkpoint(records, m.engine.Status().Marks.Checkpoint.Time, m.sys.Now()) {
-	case due.Counted:
+	switch engine.CheckpointDue(records, m.engine.Status().Marks.Checkpoint.Time, m.sys.Now()) {
+	case engine.TriggerOperations:
 		return onRecords
-	case due.Interim:
+	case engine.TriggerInterval:
 		return onInterval
 	}
 	return ""

@@ -3,7 +3,7 @@ package qmgr
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/core/sim/applications"
+	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
@@ -27,6 +27,6 @@ func Open(sys *os400.System, name string) (*Manager, error) {
 	if k.State == Running && !k.Suspended {
 		k.State = Crashed
 	}
-	m := &Manager{sys: sys, spec: k.Spec, directory: k.Directory, kept: k, applications: applications.New(k.Applications)}
+	m := &Manager{sys: sys, spec: k.Spec, directory: k.Directory, kept: k, applications: engine.NewApplicationTable(k.Applications)}
 	return m, nil
 }

@@ -24,7 +24,7 @@ func (m *Manager) Begin(application string) (*Unit, error) {
 	if err != nil {
 		return nil, err
 	}
-	m.applications.Begun(u.ID(), application)
+	m.applications.Add(u.ID(), application)
 	return &Unit{m, u}, nil
 }
 
@@ -100,7 +100,7 @@ func (u *Unit) end(ctx context.Context, what string, do func() error) error {
 		if err := do(); err != nil {
 			return err
 		}
-		u.manager.applications.Ended(u.unit.ID())
+		u.manager.applications.Remove(u.unit.ID())
 		return nil
 	})
 }

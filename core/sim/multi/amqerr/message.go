@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
 // Text is a row of the table: what the catalogue of messages has for an id.
@@ -73,7 +73,7 @@ func Known(id string) bool {
 }
 
 // fill puts inserts into one of the texts.
-func fill(text string, l level.Level, i Inserts) string {
+func fill(text string, l mqversion.Level, i Inserts) string {
 	first := i.percent()
 	if first == "" {
 		first = fmt.Sprint(i.A1)
@@ -85,7 +85,7 @@ func fill(text string, l level.Level, i Inserts) string {
 
 // Say gives the message as a command of a release prints it, on one line:
 // "AMQ8005I: IBM MQ queue manager changed."
-func Say(l level.Level, id string, i Inserts) string {
+func Say(l mqversion.Level, id string, i Inserts) string {
 	t := Of(id)
 	return t.head(l) + fill(t.Text, l, i)
 }
@@ -93,10 +93,10 @@ func Say(l level.Level, id string, i Inserts) string {
 // Prose gives the text of the message without its id, as commands of 7.x print
 // some of theirs ("Object QL.A, type qlocal recreated."; reference,
 // Multiplatforms 3.4 item 66).
-func Prose(l level.Level, id string, i Inserts) string { return fill(Of(id).Text, l, i) }
+func Prose(l mqversion.Level, id string, i Inserts) string { return fill(Of(id).Text, l, i) }
 
 // head gives "AMQ8005I: ".
-func (t Text) head(l level.Level) string {
+func (t Text) head(l mqversion.Level) string {
 	if l.Severity() {
 		return t.ID + string(rune(t.Severity)) + ": "
 	}

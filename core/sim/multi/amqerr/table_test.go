@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
 var (
@@ -69,7 +69,7 @@ func TestSay(t *testing.T) {
 	for release, want := range map[string]string{
 		"9.4.0": "AMQ8005I: IBM MQ queue manager changed.", "9.0.0": "AMQ8005: IBM MQ queue manager changed.", "7.5.0": "AMQ8005: WebSphere MQ queue manager changed.",
 	} {
-		l, err := level.Parse(release)
+		l, err := mqversion.Parse(release)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +77,7 @@ func TestSay(t *testing.T) {
 			t.Errorf("%s: %s", release, got)
 		}
 	}
-	l := level.Level{Version: 7, Release: 5}
+	l := mqversion.Level{Version: 7, Release: 5}
 	if got := Prose(l, "AMQ7086", Inserts{C1: "QL.A", C2: "qlocal"}); got != "Media image for object QL.A, type qlocal recorded." {
 		t.Error(got)
 	}
@@ -85,7 +85,7 @@ func TestSay(t *testing.T) {
 
 // The messages of the log, as they were seen (reference, Multiplatforms 2.1).
 func TestTexts(t *testing.T) {
-	l := level.Level{Version: 9, Release: 4}
+	l := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {
 		id   string
 		with Inserts

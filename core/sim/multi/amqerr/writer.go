@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -29,7 +29,7 @@ const dateForm = "01/02/2006 03:04:05 PM"
 // Settings say how an error log is written, and what is the same in all of its
 // records.
 type Settings struct {
-	Release level.Level
+	Release mqversion.Level
 	// JSON writes AMQERR01.json beside the text, OnlyJSON in its place: a
 	// service of a DiagnosticMessages stanza (reference, Multiplatforms 2.3).
 	JSON, OnlyJSON bool
@@ -127,7 +127,7 @@ func (s Settings) withDefaults() (Settings, error) {
 
 // layoutOf gives the layout that a release writes (reference, Multiplatforms
 // 2.2 items 33 and 34; which release was the first is from memory).
-func layoutOf(l level.Level) layout {
+func layoutOf(l mqversion.Level) layout {
 	switch {
 	case l.AtLeast(9, 0, 0):
 		return layout91

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/format/errlog"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
@@ -20,7 +20,7 @@ const folder = "var/mqm/qmgrs/QM1/errors"
 var at = time.Date(2026, 5, 28, 2, 0, 0, 123_000_000, time.FixedZone("CEST", 7200))
 
 func settings(release string) Settings {
-	l, err := level.Parse(release)
+	l, err := mqversion.Parse(release)
 	if err != nil {
 		panic(err)
 	}
@@ -93,7 +93,7 @@ func TestLayout91(t *testing.T) {
 // token of the second line, with a long one as the third; in AMQ7468 as the
 // fourth (reference, Multiplatforms 2.2 item 36).
 func TestWrapping(t *testing.T) {
-	l := level.Level{Version: 9, Release: 4}
+	l := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {
 		id, manager string
 		token       int

@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
 // noteType tells the records of a queue manager's life.
 func noteType(e *engine.Entry) (recordType, bool) {
 	switch e.Key {
-	case logged.Started:
+	case logformat.Started:
 		return recordType{"Start Queue Manager", (*printer).started}, true
-	case logged.Stopped:
+	case logformat.Stopped:
 		return recordType{"Stop Queue Manager", (*printer).stopped}, true
 	}
 	return recordType{}, false
@@ -42,7 +42,7 @@ func (p *printer) stopped(e *engine.Entry) {
 
 // globalType tells the records of the XA transaction manager.
 func globalType(e *engine.Entry) (recordType, bool) {
-	participant, prepared := strings.HasPrefix(e.Key, logged.Participant), strings.HasPrefix(e.Key, logged.Prepared)
+	participant, prepared := strings.HasPrefix(e.Key, logformat.Participant), strings.HasPrefix(e.Key, logformat.Prepared)
 	switch {
 	case participant && e.Kind == engine.EntryKeep:
 		return recordType{"Transaction Participants", (*printer).participant}, true
@@ -56,7 +56,7 @@ func globalType(e *engine.Entry) (recordType, bool) {
 
 // globalXID gives the identifier that such a record is about.
 func globalXID(e *engine.Entry) []byte {
-	text, ok := strings.CutPrefix(e.Key, logged.Prepared)
+	text, ok := strings.CutPrefix(e.Key, logformat.Prepared)
 	if !ok {
 		return nil
 	}
@@ -70,12 +70,12 @@ func globalXID(e *engine.Entry) []byte {
 // participant prints a resource manager that takes part. A value that can't be
 // read is printed as it is.
 func (p *printer) participant(e *engine.Entry) {
-	var r logged.Resource
+	var r logformat.Resource
 	if err := json.Unmarshal(e.Value, &r); err != nil {
 		r.Name = string(e.Value)
 	}
 	p.field("RMName . . . . . : ", r.Name)
-	p.field("RMID . . . . . . : ", strings.TrimPrefix(e.Key, logged.Participant))
+	p.field("RMID . . . . . . : ", strings.TrimPrefix(e.Key, logformat.Participant))
 	p.field("SwitchFile . . . : ", r.SwitchFile)
 	p.field("XAOpenString . . : ", r.OpenString)
 	p.field("XACloseString  . : ", r.CloseString)

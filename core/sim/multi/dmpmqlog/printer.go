@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/wal"
 )
 
@@ -48,7 +48,7 @@ func (p *printer) bytes(text []byte) { p.b = append(p.b, text...) }
 
 func (p *printer) number(n uint64) { p.b = strconv.AppendUint(p.b, n, 10) }
 
-func (p *printer) lsn(l wal.LSN) { p.b = logged.AppendLSN(p.b, l) }
+func (p *printer) lsn(l wal.LSN) { p.b = logformat.AppendLSN(p.b, l) }
 
 // field is a line with a label, which has its dots and its colon.
 func (p *printer) field(label, value string) {

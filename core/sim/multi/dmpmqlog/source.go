@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/wal"
 )
 
@@ -81,7 +81,7 @@ func (s *Source) locate(ctx context.Context) (place, error) {
 		}
 	}
 	if last < 0 || at.head == "" {
-		return at, fmt.Errorf("%w: none holds the head of the log, %s", ErrExtent, logged.LSN(s.Head))
+		return at, fmt.Errorf("%w: none holds the head of the log, %s", ErrExtent, logformat.LSN(s.Head))
 	}
 	r, err := wal.NewReader(s.Open, s.Segments[last:], wal.ReadOptions{})
 	if err != nil {
@@ -120,9 +120,9 @@ func (s *Source) from(o *Options, at place) (wal.LSN, error) {
 	case o.Start == 0:
 		return s.Head, nil
 	case s.Circular && o.Start < at.base:
-		return 0, fmt.Errorf("%w: the base is %s", ErrCircular, logged.LSN(at.base))
+		return 0, fmt.Errorf("%w: the base is %s", ErrCircular, logformat.LSN(at.base))
 	case o.Start > at.next || o.Start%wal.Align != 0:
-		return 0, fmt.Errorf("%w: %s", ErrStart, logged.LSN(o.Start))
+		return 0, fmt.Errorf("%w: %s", ErrStart, logformat.LSN(o.Start))
 	}
 	return o.Start, nil
 }

@@ -9,7 +9,7 @@ import (
 
 // left is what a disk that is a file system of limited size says often.
 type left interface {
-	Left(name string) (bytes int64, limited bool)
+	CachedFree(name string) (bytes int64, limited bool)
 }
 
 // files counts the files in active/. It is counted once for all that ask until
@@ -81,7 +81,7 @@ func (l *Log) more(restart wal.LSN) (extents int, limited bool) {
 		more, limited = free, true
 	}
 	if d, ok := l.disk.(left); ok {
-		if bytes, ok := d.Left(l.Folder()); ok {
+		if bytes, ok := d.CachedFree(l.Folder()); ok {
 			if there := l.made(restart) + int(bytes/l.set.bytes()); there < more {
 				return there, true
 			}

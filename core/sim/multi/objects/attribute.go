@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
 // Form says what values an attribute may have.
@@ -39,12 +39,12 @@ type Attribute struct {
 	// Only are the values of the selector that have the attribute; nil: all.
 	Only []string
 	// Since is the first level that has it; zero: all.
-	Since level.Level
+	Since mqversion.Level
 	// Fixed: it is shown and never set. Made: it is set by DEFINE alone.
 	Fixed, Made bool
 }
 
-func (a *Attribute) at(l level.Level) bool {
+func (a *Attribute) at(l mqversion.Level) bool {
 	return l.AtLeast(a.Since.Version, a.Since.Release, a.Since.Modification)
 }
 
@@ -163,7 +163,7 @@ func (a Attribute) only(selected ...string) Attribute {
 }
 
 func (a Attribute) since(version, release, modification int) Attribute {
-	a.Since = level.Level{Version: version, Release: release, Modification: modification}
+	a.Since = mqversion.Level{Version: version, Release: release, Modification: modification}
 	return a
 }
 

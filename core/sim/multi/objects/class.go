@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
 // The kinds of objects.
@@ -110,7 +110,7 @@ func FamilyOf(kind engine.Kind) []engine.Kind {
 
 // Attribute finds an attribute that objects of a level have, by its name or,
 // where it has two words, by either.
-func (c *Class) Attribute(l level.Level, name string) (*Attribute, bool) {
+func (c *Class) Attribute(l mqversion.Level, name string) (*Attribute, bool) {
 	for i := range c.Attributes {
 		a := &c.Attributes[i]
 		if (a.Name == name || a.No == name) && a.at(l) {
@@ -122,12 +122,12 @@ func (c *Class) Attribute(l level.Level, name string) (*Attribute, bool) {
 
 // Has tells whether an object has an attribute: one of a channel depends on
 // its CHLTYPE.
-func (c *Class) Has(l level.Level, a *Attribute, attributes map[string]string) bool {
+func (c *Class) Has(l mqversion.Level, a *Attribute, attributes map[string]string) bool {
 	return a.at(l) && (a.Only == nil || slices.Contains(a.Only, attributes[c.Selector]))
 }
 
 // Showing gives the attributes that an object has, in the order of a display.
-func (c *Class) Showing(l level.Level, attributes map[string]string) []*Attribute {
+func (c *Class) Showing(l mqversion.Level, attributes map[string]string) []*Attribute {
 	var shown []*Attribute
 	for i := range c.Attributes {
 		if a := &c.Attributes[i]; c.Has(l, a, attributes) {
@@ -159,7 +159,7 @@ func (c *Class) Differences(attributes map[string]string) map[string]string {
 
 // Usual gives the value of an attribute that objects of a kind have where
 // nobody has set it; empty: it is not known.
-func Usual(kind engine.Kind, l level.Level, name string) string {
+func Usual(kind engine.Kind, l mqversion.Level, name string) string {
 	if a, ok := Of(kind).Attribute(l, name); ok {
 		return a.usual("")
 	}

@@ -9,13 +9,13 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
 var (
-	l94 = level.Level{Version: 9, Release: 4, Modification: 2}
-	l91 = level.Level{Version: 9, Release: 1}
-	l75 = level.Level{Version: 7, Release: 5}
+	l94 = mqversion.Level{Version: 9, Release: 4, Modification: 2}
+	l91 = mqversion.Level{Version: 9, Release: 1}
+	l75 = mqversion.Level{Version: 7, Release: 5}
 )
 
 // The tables are whole: every class has its messages, no attribute stands
@@ -53,7 +53,7 @@ func TestTables(t *testing.T) {
 // item 27), and each of them is one that MQSC could define.
 func TestSystemObjects(t *testing.T) {
 	for _, test := range []struct {
-		level level.Level
+		level mqversion.Level
 		least int
 		most  int
 	}{{l94, 84, 86}, {l91, 83, 86}, {l75, 74, 80}} {

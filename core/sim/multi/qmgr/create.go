@@ -9,7 +9,6 @@ import (
 	"path"
 
 	"github.com/mqhk/mqhk/core/logsize"
-	"github.com/mqhk/mqhk/core/sim/applications"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
@@ -179,7 +178,7 @@ func Open(site Site, name, dataDir string) (*Manager, error) {
 		k.Owner, k.Root = m.ownedBy(), m.site.Root // the estate was moved
 	}
 	m.kept = k
-	m.applications = applications.New(k.Applications)
+	m.applications = engine.NewApplicationTable(k.Applications)
 	for number, g := range k.Globals {
 		m.globals[number] = g
 	}

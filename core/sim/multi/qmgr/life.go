@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
 // Start starts the queue manager, as strmqm does: it reads the log from the
@@ -175,8 +175,8 @@ func (m *Manager) welcome(ctx context.Context, o *owner, e *engine.Engine, done 
 // The notes that a log has of a queue manager's life (reference,
 // Multiplatforms 5).
 const (
-	noteStarted = logged.Started
-	noteStopped = logged.Stopped
+	noteStarted = logformat.Started
+	noteStopped = logformat.Stopped
 )
 
 // tellReplay tells what the start did (reference, Multiplatforms 2.1).

@@ -11,17 +11,16 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/logsize"
-	"github.com/mqhk/mqhk/core/sim/applications"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Manager is a queue manager. One process at a time has it.
 type Manager struct {
 	site  Site
-	level level.Level
+	level mqversion.Level
 	// overhead and costs are what operations take of the log at the release.
 	overhead logsize.Overhead
 	costs    engine.Costs
@@ -50,7 +49,7 @@ type Manager struct {
 	errlog   errorLog
 	// applications are those of the units of work that have not ended; kept
 	// has them as they were when it was written.
-	applications *applications.Table
+	applications *engine.ApplicationTable
 
 	mu        sync.Mutex
 	kept      kept
@@ -68,7 +67,7 @@ func newManager(site Site, name, dataDir string) (*Manager, error) {
 	}
 	m := &Manager{
 		site: site, level: l, name: name, dataDir: dataDir,
-		applications: applications.New(nil), damaged: map[engine.Ref]bool{}, resources: map[string]ResourceManager{}, globals: map[uint64]*global{},
+		applications: engine.NewApplicationTable(nil), damaged: map[engine.Ref]bool{}, resources: map[string]ResourceManager{}, globals: map[uint64]*global{},
 	}
 	m.overhead = logsize.OverheadOf(l.String())
 	m.costs = costsOf(m.overhead)

@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/due"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/wal"
 )
 
@@ -55,7 +54,7 @@ func (m *Manager) catchUp(ctx context.Context, e *engine.Engine) error {
 // and gets (reference, Multiplatforms 4.1 item 76).
 func (m *Manager) due(e *engine.Engine) bool {
 	last, _ := m.owner.published()
-	return m.filling(e) || due.Checkpoint(uint64(m.operations.Load()), last.Published, m.site.Now()) != due.Never
+	return m.filling(e) || engine.CheckpointDue(uint64(m.operations.Load()), last.Published, m.site.Now()) != engine.TriggerNone
 }
 
 // filling tells whether the log fills: an extent was begun, less than half of
@@ -92,7 +91,7 @@ func (m *Manager) Checkpoint(ctx context.Context) error {
 
 // LSN is a position in the log as MQ prints it: <0:0:8:65136>, four decimal
 // words of sixteen bits (reference, Multiplatforms 1.4 item 26).
-func LSN(at wal.LSN) string { return logged.LSN(at) }
+func LSN(at wal.LSN) string { return logformat.LSN(at) }
 
 // stamp is a time as messages print it.
 func stamp(t time.Time) string { return t.Format("Mon Jan 2 15:04:05 2006") }

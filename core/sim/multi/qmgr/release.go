@@ -3,7 +3,7 @@ package qmgr
 import (
 	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
 // What the table of log overhead has and the sizing of a log has no use for
@@ -44,4 +44,4 @@ func (m *Manager) extentBytes() int64 { return int64(m.conf().log.FilePages) * l
 
 // hasManagement tells whether a release has LogManagement (9.0.2; reference,
 // Multiplatforms 1.2).
-func hasManagement(l level.Level) bool { return l.AtLeast(9, 0, 2) }
+func hasManagement(l mqversion.Level) bool { return l.AtLeast(9, 0, 2) }

@@ -206,7 +206,7 @@ func (m *Manager) tellFull(oldest *engine.UnitInfo) error {
 	err := errors.Join(m.tell("AMQ7463", inserts), m.tell(why, inserts))
 	if oldest != nil {
 		err = errors.Join(err,
-			m.tell("AMQ7486", Inserts{C1: fmt.Sprintf("0.%d", oldest.ID)}), m.tell("AMQ7487", Inserts{C1: m.applications.Of(oldest.ID)}))
+			m.tell("AMQ7486", Inserts{C1: fmt.Sprintf("0.%d", oldest.ID)}), m.tell("AMQ7487", Inserts{C1: m.applications.Name(oldest.ID)}))
 	}
 	return err
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -65,7 +65,7 @@ func (s Site) withDefaults() Site {
 }
 
 // level reads the release.
-func (s Site) level() (level.Level, error) { return level.Parse(s.Release) }
+func (s Site) level() (mqversion.Level, error) { return mqversion.Parse(s.Release) }
 
 // installationPath is where the product is.
 func (s Site) installationPath() string { return s.Root + "/opt/mqm" }
@@ -102,4 +102,4 @@ type Spec struct {
 }
 
 // Resource is an XAResourceManager stanza of qm.ini.
-type Resource = logged.Resource
+type Resource = logformat.Resource

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/quota"
+	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 

@@ -31,7 +31,7 @@ func (m *Manager) begin(application string, g *global, how func(*engine.Engine) 
 	if err != nil {
 		return nil, err
 	}
-	m.applications.Begun(u.ID(), application)
+	m.applications.Add(u.ID(), application)
 	if g != nil {
 		m.mu.Lock()
 		m.globals[u.ID()] = g
@@ -137,7 +137,7 @@ func (u *Unit) end(ctx context.Context, what string, do func() error) error {
 	return u.manager.work(ctx, what, 0, func(e *engine.Engine) error {
 		err := do()
 		if _, there := e.Unit(u.unit.ID()); there != nil {
-			u.manager.applications.Ended(u.unit.ID())
+			u.manager.applications.Remove(u.unit.ID())
 		}
 		return err
 	})
@@ -169,7 +169,7 @@ func (m *Manager) Resolve(ctx context.Context, number uint64, commit bool) error
 // forgetUnits leaves the applications of those units of work alone that are
 // in doubt after a start; none of them is worked in any more.
 func (m *Manager) forgetUnits(left []engine.UnitInfo) {
-	m.applications.Left(left)
+	m.applications.Retain(left)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.globals = map[uint64]*global{}

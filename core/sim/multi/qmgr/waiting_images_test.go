@@ -9,7 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/quota"
+	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 

@@ -14,7 +14,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
 // ResourceManager is a database, say, whose changes are committed together with
@@ -37,8 +37,8 @@ type ResourceManager interface {
 // Multiplatforms 5): who takes part, and the transactions whose commit is
 // decided. Forgetting one is Transaction Forget.
 const (
-	keyParticipant = logged.Participant
-	keyPrepared    = logged.Prepared
+	keyParticipant = logformat.Participant
+	keyPrepared    = logformat.Prepared
 )
 
 // global is a unit of work that the queue manager coordinates.
@@ -263,7 +263,7 @@ func (m *Manager) undoGlobal(ctx context.Context, u *Unit) error {
 }
 
 func (m *Manager) forgetGlobal(u *Unit) {
-	m.applications.Ended(u.Number())
+	m.applications.Remove(u.Number())
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.globals, u.Number())

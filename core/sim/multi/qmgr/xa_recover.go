@@ -85,7 +85,7 @@ func (m *Manager) resolveOne(ctx context.Context, e *engine.Engine, u engine.Uni
 		err = unit.Backout(ctx)
 	}
 	if err == nil {
-		m.applications.Ended(u.ID)
+		m.applications.Remove(u.ID)
 	}
 	return err
 }

@@ -185,7 +185,7 @@ func TestLogCommands(t *testing.T) {
 // What dmpmqcfg wrote can be loaded, but for authorities, and is shown as it
 // was dumped.
 func TestDump(t *testing.T) {
-	body, err := os.ReadFile("../../../mqsc/testdata/dmpmqcfg.mqsc")
+	body, err := os.ReadFile("../../../format/mqsc/testdata/dmpmqcfg.mqsc")
 	if err != nil {
 		t.Fatal(err)
 	}

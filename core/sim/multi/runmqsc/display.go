@@ -5,7 +5,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
@@ -40,7 +40,7 @@ func (p *performer) display(command mqsc.Command) (string, error) {
 // attribute is one of those that DISPLAY QMSTATUS, CONN and QSTATUS show of a T.
 type attribute[T any] struct {
 	name  string
-	since level.Level
+	since mqversion.Level
 	value func(T) string
 }
 
@@ -51,11 +51,11 @@ func always[T any](name string, value func(T) string) attribute[T] {
 
 // since is one that there is from a level on.
 func since[T any](version, release, modification int, name string, value func(T) string) attribute[T] {
-	return attribute[T]{name, level.Level{Version: version, Release: release, Modification: modification}, value}
+	return attribute[T]{name, mqversion.Level{Version: version, Release: release, Modification: modification}, value}
 }
 
 // at drops the attributes that a level does not have.
-func at[T any](l level.Level, all []attribute[T]) []attribute[T] {
+func at[T any](l mqversion.Level, all []attribute[T]) []attribute[T] {
 	var kept []attribute[T]
 	for _, a := range all {
 		if l.AtLeast(a.since.Version, a.since.Release, a.since.Modification) {

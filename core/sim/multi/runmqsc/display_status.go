@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/logged"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
@@ -38,7 +38,7 @@ var statusAttributes = []attribute[qmgr.Status]{
 	since(9, 3, 2, "DATFSSZ", constant[qmgr.Status](shared)),
 	since(9, 3, 2, "DATFSUSE", constant[qmgr.Status](shared)),
 	since(9, 3, 2, "DATPATH", func(s qmgr.Status) string { return s.DataPath }),
-	since(9, 3, 2, "DISKLSN", func(s qmgr.Status) string { return logged.LSN(s.DiskLSN) }),
+	since(9, 3, 2, "DISKLSN", func(s qmgr.Status) string { return logformat.LSN(s.DiskLSN) }),
 	since(9, 4, 0, "GRPLSN", constant[qmgr.Status]("")),
 	since(9, 4, 0, "GRPNAME", constant[qmgr.Status]("")),
 	since(9, 4, 0, "GRPROLE", constant[qmgr.Status]("NOTCONFIG")),
@@ -56,7 +56,7 @@ var statusAttributes = []attribute[qmgr.Status]{
 	since(9, 3, 2, "LOGPRIM", number(func(s qmgr.Status) int64 { return int64(s.Log.Primary) })),
 	since(9, 3, 2, "LOGSEC", number(func(s qmgr.Status) int64 { return int64(s.Log.Secondary) })),
 	since(9, 3, 2, "LOGSTRDA", func(s qmgr.Status) string { return moment(s.LogStartTime, dateForm) }),
-	since(9, 3, 2, "LOGSTRL", func(s qmgr.Status) string { return logged.LSN(s.LogStart) }),
+	since(9, 3, 2, "LOGSTRL", func(s qmgr.Status) string { return logformat.LSN(s.LogStart) }),
 	since(9, 3, 2, "LOGSTRTI", func(s qmgr.Status) string { return moment(s.LogStartTime, "15:04:05") }),
 	since(9, 3, 2, "LOGTYPE", func(s qmgr.Status) string { return string(s.Log.Kind) }),
 	since(9, 0, 2, "LOGUTIL", number(func(s qmgr.Status) int64 { return int64(s.Log.Utilised) })),

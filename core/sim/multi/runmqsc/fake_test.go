@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
@@ -32,7 +32,7 @@ type fake struct {
 
 // newFake has a linear log, and the objects of crtmqm of its release.
 func newFake(release string) *fake {
-	l, err := level.Parse(release)
+	l, err := mqversion.Parse(release)
 	if err != nil {
 		panic(err)
 	}
@@ -169,7 +169,7 @@ type ran struct {
 
 func run(tb testing.TB, m Manager, script ...string) ran {
 	tb.Helper()
-	out, code := Run(tb.Context(), m, "QM1", []byte(strings.Join(script, "\n")+"\n"))
+	out, code := Options{}.Run(tb.Context(), m, "QM1", []byte(strings.Join(script, "\n")+"\n"))
 	answer, err := mqsc.ParseAnswer(out)
 	if err != nil {
 		tb.Fatalf("%v in\n%s", err, out)

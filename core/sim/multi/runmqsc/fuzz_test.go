@@ -26,7 +26,7 @@ func FuzzRun(f *testing.F) {
 	f.Fuzz(func(t *testing.T, script []byte) {
 		m := newFake("9.4")
 		m.define(engine.Queue, "A", nil).Depth = 3
-		out, code := Run(t.Context(), m, "QM1", script)
+		out, code := Options{}.Run(t.Context(), m, "QM1", script)
 		// Texts are printed without quotes: one whose brackets don't balance may
 		// look torn, as that of a real queue manager does.
 		if _, err := mqsc.ParseAnswer(out); err != nil && !strings.Contains(string(script), "'") {

@@ -23,7 +23,7 @@ func (a asker) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	var err error
 	switch {
 	case q.Language == mq.MQSC:
-		out, code := Run(a.Context(), a.m, "QM1", []byte(q.Text+"\nend\n"))
+		out, code := Options{}.Run(a.Context(), a.m, "QM1", []byte(q.Text+"\nend\n"))
 		if answer.Body = out; code != AllDone {
 			return mq.Answer{}, &mq.Failed{Question: q, Body: out}
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
@@ -14,7 +14,7 @@ import (
 type performer struct {
 	ctx   context.Context
 	m     Manager
-	level level.Level
+	level mqversion.Level
 	own   map[string]string // attributes of the queue manager; see [performer.ownAttributes]
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
-	"github.com/mqhk/mqhk/core/sim/multi/level"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
@@ -23,7 +23,7 @@ const (
 )
 
 // usual is the release of a runmqsc that has no queue manager to ask for it.
-var usual = level.Level{Version: 9, Release: 4}
+var usual = mqversion.Level{Version: 9, Release: 4}
 
 // Options are the flags of runmqsc.
 type Options struct {
@@ -31,12 +31,6 @@ type Options struct {
 	NoEcho bool
 	// Verify is -v: commands are checked, and not carried out.
 	Verify bool
-}
-
-// Run runs the commands of a script on a queue manager, without flags. See
-// [Options.Run].
-func Run(ctx context.Context, m Manager, name string, script []byte) (out []byte, code int) {
-	return Options{}.Run(ctx, m, name, script)
 }
 
 // Run runs the commands of a script on a queue manager and gives what runmqsc
@@ -50,7 +44,7 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 		return []byte(s.out.String()), NotRun
 	}
 	status := m.Status()
-	if l, err := level.Parse(status.Release); err == nil {
+	if l, err := mqversion.Parse(status.Release); err == nil {
 		s.level = l
 	}
 	s.banner(name)
@@ -73,7 +67,7 @@ type session struct {
 	Options
 
 	m     Manager
-	level level.Level
+	level mqversion.Level
 	out   strings.Builder
 	lines []string // of the script
 	next  int      // the first line that was not echoed
@@ -84,11 +78,11 @@ type session struct {
 
 // copyrights are the years that the banner of a release ends with.
 var copyrights = []struct {
-	since level.Level
+	since mqversion.Level
 	year  int
 }{
-	{level.Level{Version: 9, Release: 4}, 2024}, {level.Level{Version: 9, Release: 3}, 2022}, {level.Level{Version: 9, Release: 2}, 2020},
-	{level.Level{Version: 9, Release: 1}, 2018}, {level.Level{Version: 9}, 2016}, {level.Level{Version: 8}, 2014},
+	{mqversion.Level{Version: 9, Release: 4}, 2024}, {mqversion.Level{Version: 9, Release: 3}, 2022}, {mqversion.Level{Version: 9, Release: 2}, 2020},
+	{mqversion.Level{Version: 9, Release: 1}, 2018}, {mqversion.Level{Version: 9}, 2016}, {mqversion.Level{Version: 8}, 2014},
 }
 
 func (s *session) banner(name string) {

@@ -14,7 +14,7 @@ import (
 // and continued lines, END with a number and not counted.
 func TestTranscript(t *testing.T) {
 	f := newFake("9.4.0.0")
-	out, code := Run(t.Context(), f, "QM1", []byte(strings.Join([]string{
+	out, code := Options{}.Run(t.Context(), f, "QM1", []byte(strings.Join([]string{
 		"* the queues of the day", "DEFINE QLOCAL(A) +", "   DESCR('it''s ours') +", "* no more", "   MAXDEPTH(10)", "",
 		"DIS QL(A) MAXDEPTH; dis ql(B) descr", "DEFINE QLOCAL(B) COLOUR(RED)", "DISPLAY QMSTATUS CURRLOG", "end", "DISPLAY QMGR",
 	}, "\n")))

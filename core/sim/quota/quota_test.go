@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/sim/multi/quota"
+	"github.com/mqhk/mqhk/core/sim/quota"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
@@ -110,7 +110,7 @@ func TestSpaceOfTwoFileSystems(t *testing.T) {
 		if size != want[0] || used != want[1] || limited != (want[0] != 0) {
 			t.Errorf("%s: %d of %d, limited %v; want %v", name, used, size, limited, want)
 		}
-		if left, limited := all.Left(name); left != want[0]-want[1] || limited != (want[0] != 0) {
+		if left, limited := all.CachedFree(name); left != want[0]-want[1] || limited != (want[0] != 0) {
 			t.Errorf("%s: %d left, limited %v; want %v", name, left, limited, want)
 		}
 	}
@@ -120,9 +120,9 @@ func TestSpaceOfTwoFileSystems(t *testing.T) {
 }
 
 // What takes nothing is not counted, and never refused.
-func TestExcepted(t *testing.T) {
+func TestExclude(t *testing.T) {
 	d := quota.New(fsys.At(t.TempDir()), "var", 100)
-	d.Except(func(name string) bool { return filepath.Ext(name) == ".sim" })
+	d.Exclude(func(name string) bool { return filepath.Ext(name) == ".sim" })
 	must(t, errors.Join(d.MkdirAll("var/x"), write(d, "var/x/a", 60), write(d, "var/x/b.sim", 5000)))
 	used(t, d, 60)
 	d.Resize(0)
@@ -131,4 +131,14 @@ func TestExcepted(t *testing.T) {
 	used(t, d, 100)
 	must(t, errors.Join(d.Rename("var/x/b.sim", "var/x/d.sim"), write(d, "var/x/e.sim", 1), d.Remove("var/x/d.sim")))
 	used(t, d, 100)
+}
+
+func TestWritesBeyondLimit(t *testing.T) {
+	d := quota.New(crashtest.New(), ".", 100)
+	must(t, write(d.Privileged(), "a", 150))
+	must(t, d.WithoutLimit(func() error { return write(d, "b", 50) }))
+	if err := d.CheckFree("c", 1); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("CheckFree after WithoutLimit returned: got %v, want ENOSPC", err)
+	}
+	used(t, d, 200)
 }

@@ -1,3 +1,3 @@
-package logged
+package logformat
 
 import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

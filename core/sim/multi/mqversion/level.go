@@ -1,6 +1,6 @@
-// Package level reads releases of IBM MQ: V.R.M.F, of which V.R.M decides what
+// Package mqversion reads releases of IBM MQ: V.R.M.F, of which V.R.M decides what
 // a queue manager can do.
-package level
+package mqversion
 
 import (
 	"fmt"

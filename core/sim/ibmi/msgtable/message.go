@@ -1,11 +1,11 @@
-// Package wording is the one table of the messages that a simulated IBM i sends:
+// Package msgtable is the one table of the messages that a simulated IBM i sends:
 // those of the operating system, of IBM MQ and of the simulator itself.
 //
 // Ids and what a message is about are documented where a row says so. Next to
 // no source gives exact texts, severities and the order of substitution data,
 // so all that stands here and nowhere else: whoever finds out more mends a row.
 // Ids SIMnnnn stand where no id of a product is known.
-package wording
+package msgtable
 
 import (
 	"fmt"

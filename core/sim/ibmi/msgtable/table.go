@@ -1,4 +1,4 @@
-package wording
+package msgtable
 
 // The substitution data of messages that have some. Its order is confirmed by
 // no source (reference, IBM i 2.1). A variable of width 0 is in the text alone.

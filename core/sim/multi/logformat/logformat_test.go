@@ -1,4 +1,4 @@
-package logged
+package logformat
 
 import (
 	"testing"

@@ -1,7 +1,7 @@
-// Package logged is what the log of a queue manager on Multiplatforms holds
+// Package logformat is what the log of a queue manager on Multiplatforms holds
 // beside the records of the engine, and how its positions are written: qmgr
 // writes it, dmpmqlog and displays read it.
-package logged
+package logformat
 
 import (
 	"fmt"

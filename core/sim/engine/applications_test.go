@@ -1,0 +1,29 @@
+package engine
+
+import (
+	"maps"
+	"testing"
+)
+
+func TestApplicationTable(t *testing.T) {
+	saved := map[uint64]string{1: "ONE", 2: "TWO"}
+	table := NewApplicationTable(saved)
+	table.Add(3, "THREE")
+	table.Remove(1)
+	table.Remove(9)
+	if len(saved) != 2 {
+		t.Error("the table modified the map it was created from")
+	}
+	names := table.Names()
+	if !maps.Equal(names, map[uint64]string{2: "TWO", 3: "THREE"}) || table.Name(3) != "THREE" || table.Name(1) != "" {
+		t.Error(names)
+	}
+	names[4] = "FOUR"
+	table.Retain([]UnitInfo{{ID: 3}, {ID: 7}})
+	if got := table.Names(); !maps.Equal(got, map[uint64]string{3: "THREE"}) {
+		t.Error(got)
+	}
+	if got := NewApplicationTable(nil).Names(); got == nil || len(got) != 0 {
+		t.Error(got)
+	}
+}
