@@ -20,7 +20,7 @@ func FuzzRun(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
-	if body, err := os.ReadFile("../../../mqsc/testdata/dmpmqcfg.mqsc"); err == nil {
+	if body, err := os.ReadFile("../../../format/mqsc/testdata/dmpmqcfg.mqsc"); err == nil {
 		f.Add(body)
 	}
 	f.Fuzz(func(t *testing.T, script []byte) {
