@@ -12,10 +12,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// takes gives what a task has to allow for an action. A command counts as what
-// the reader of its language recognises: a comment, a continued line and lower
-// case are no other command. The error says that no task can allow it.
-func takes(a plugins.Action) ([]policies.Capability, error) {
+// requiredCapabilities returns the capabilities that a task needs for an action. A
+// command is classified by the parser of its language, so comments, continuation lines
+// and lower case cannot disguise it. An error means that no task can allow the action.
+func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
 	var list []policies.Capability
 	if a.Kind != plugins.KindCommand {
 		c, err := policies.ParseCapability(string(a.Kind))
@@ -37,63 +37,62 @@ func takes(a plugins.Action) ([]policies.Capability, error) {
 	return list, nil
 }
 
-// notAllowed finds what the task does not let its plugin plan, with the line
-// that would permit it. All of the plan is in one finding: who permits a part
-// sees the whole that was wanted.
-func notAllowed(j job, plan plugins.Plan) []finding.Finding {
-	var lacks policies.Capabilities
+// checkAllowList reports the actions that the task's allow list does not permit, with the
+// line that would permit them. It returns a single finding, so that an operator sees
+// everything the plugin asked for before allowing any of it.
+func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
+	var missing policies.Capabilities
 	first := map[policies.Capability]string{}
 	count := map[policies.Capability]int{}
 	for _, a := range plan.Actions {
-		list, _ := takes(a) // of what can't be allowed [refuse] says more
+		list, _ := requiredCapabilities(a) // validateAction reports the error
 		for _, c := range list {
 			if j.task.Allow.Has(c) {
 				continue
 			}
-			if c = j.required(c); j.task.Allow.Has(c) { // the opt-in includes planning
+			if c = j.runCapability(c); j.task.Allow.Has(c) { // the opt-in includes planning
 				continue
 			}
 			if count[c]++; count[c] == 1 {
-				lacks, first[c] = append(lacks, c), a.ID
+				missing, first[c] = append(missing, c), a.ID
 			}
 		}
 	}
-	if len(lacks) == 0 {
+	if len(missing) == 0 {
 		return nil
 	}
 	var parts []string
-	for _, c := range lacks {
+	for _, c := range missing {
 		part := fmt.Sprintf("%s (action %s", c, first[c])
 		if more := count[c] - 1; more > 0 {
 			part += fmt.Sprintf(" and %d more", more)
 		}
 		parts = append(parts, part+")")
 	}
-	return []finding.Finding{finding.New(finding.ActionRefused, "%s: task %s does not let plugin %s plan %s; this line in the task would: %s",
-		j.target.Name, j.name(), j.task.Plugin, strings.Join(parts, ", "), j.task.Allow.With(lacks...))}
+	return []finding.Finding{finding.New(finding.ActionRefused, "%s: task %s does not allow plugin %s to plan %s; to allow it, add this line to the task: %s",
+		j.target.Name, j.name(), j.task.Plugin, strings.Join(parts, ", "), j.task.Allow.With(missing...))}
 }
 
-// allowed is the last look at actions before they are done, whatever was planned,
-// kept or approved. A plan with such an action is refused before, so that it gets
-// here only by a mistake of this program.
-func (a *applier) allowed(actions []plugins.Action) error {
+// checkAllowed checks the allow list once more just before actions run. Plan validation
+// has already rejected such actions, so this guards only against bugs.
+func (a *applier) checkAllowed(actions []plugins.Action) error {
 	for _, action := range actions {
-		list, err := takes(action)
+		list, err := requiredCapabilities(action)
 		for _, c := range list {
-			if c = a.job.required(c); !a.job.task.Allow.Has(c) {
+			if c = a.job.runCapability(c); !a.job.task.Allow.Has(c) {
 				err = errors.Join(err, fmt.Errorf("the task does not allow %s", c))
 			}
 		}
 		if err != nil {
-			return stopped(finding.ActionRefused, "%s: %s %s: %v", a.job.target.Name, action.Kind, action.ID, err)
+			return stopErrorf(finding.ActionRefused, "%s: %s %s: %v", a.job.target.Name, action.Kind, action.ID, err)
 		}
 	}
 	return nil
 }
 
-// required returns the capability needed to run, not only plan, an action that
-// takes c.
-func (j job) required(c policies.Capability) policies.Capability {
+// runCapability returns the capability needed to run, rather than only plan, an action
+// that requires c.
+func (j job) runCapability(c policies.Capability) policies.Capability {
 	if kind, ok := j.info().OptIn[plugins.Kind(c.Kind)]; ok {
 		return policies.Capability{Kind: kind}
 	}
@@ -113,7 +112,7 @@ func (a *applier) withhold(actions []plugins.Action) []plugins.Action {
 			continue
 		}
 		missing = missing.With(c)
-		a.tell(a.Log.Debug, action, plugins.Planned, fmt.Sprintf("not run: the task does not allow %q", c))
+		a.logResult(a.Log.Debug, action, plugins.Planned, fmt.Sprintf("not run: the task does not allow %q", c))
 	}
 	if len(missing) > 0 {
 		a.record.Findings = append(a.record.Findings, finding.About(a.job.target.Name, finding.OptInRequired,

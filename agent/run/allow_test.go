@@ -77,7 +77,7 @@ func TestAllowsWhatTheReaderRecognises(t *testing.T) {
 		ask := func(allow policies.Capabilities) []finding.Finding {
 			j := keptJob()
 			j.target.Name, j.task.Allow = "Q", allow
-			return refusals(j, described, plugins.Plan{Actions: []plugins.Action{a}}, nil)
+			return validatePlan(j, described, plugins.Plan{Actions: []plugins.Action{a}}, nil)
 		}
 		if test.allow == "" {
 			found := ask(everything)
@@ -119,9 +119,9 @@ func TestLastLookAtWhatIsAllowed(t *testing.T) {
 		j := keptJob()
 		j.task.Allow = policies.Commands("CHGJRN")
 		ok := plugins.Action{ID: "ok", Kind: plugins.KindCommand, Command: plugins.Command{Language: mq.CL, Text: "chgjrn jrn(a/b)"}}
-		applier := (&planner{}).newApplier(j) // without a ledger: an intent would be a panic
-		var why *Stopped
-		if err := applier.intend(t.Context(), []plugins.Action{ok, a}); !errors.As(err, &why) || why.Code != finding.ActionRefused {
+		applier := (&runner{}).newApplier(j) // without a ledger: an intent would be a panic
+		var why *StopError
+		if err := applier.recordIntent(t.Context(), []plugins.Action{ok, a}); !errors.As(err, &why) || why.Code != finding.ActionRefused {
 			t.Errorf("%s %s: %v", a.Kind, a.Command.Text, err)
 		}
 	}
@@ -138,9 +138,9 @@ func TestKeptPlanAndWhatIsAllowed(t *testing.T) {
 	before := s.receivers()
 
 	s.allow = map[string]policies.Capabilities{"journal": policies.Actions(policies.AllowArchive, policies.AllowAlert)}
-	order := s.order(connect.Apply, "conservative")
-	order.Kept = &kept
-	record, err := Run(t.Context(), order)
+	opts := s.order(connect.Apply, "conservative")
+	opts.Kept = &kept
+	record, err := Run(t.Context(), opts)
 	s.must(err)
 	if f := record.Targets[0].Findings[0]; f.Code != finding.ActionRefused || !strings.Contains(f.Text, `allow = ["archive", "delete", "alert"]`) {
 		t.Errorf("findings %v", record.Targets[0].Findings)
@@ -149,11 +149,11 @@ func TestKeptPlanAndWhatIsAllowed(t *testing.T) {
 	s.allow = nil
 	text := s.text
 	s.text = strings.Replace(text, `strategy = "conservative"`, "strategy = \"conservative\"\n    allow = [\"delete\"]", 1)
-	order = s.order(connect.Apply, "conservative")
-	order.Kept = &kept
-	record, err = Run(t.Context(), order)
+	opts = s.order(connect.Apply, "conservative")
+	opts.Kept = &kept
+	record, err = Run(t.Context(), opts)
 	s.must(err)
-	if got := record.Targets[0]; got.Failure != FailedKept || !strings.Contains(got.Error, string(PolicyDiffers)) {
+	if got := record.Targets[0]; got.Failure != FailedSavedPlan || !strings.Contains(got.Error, string(PolicyDiffers)) {
 		t.Errorf("%s: %s", got.Failure, got.Error)
 	}
 	if after := s.receivers(); !slices.Equal(before, after) {
@@ -161,9 +161,9 @@ func TestKeptPlanAndWhatIsAllowed(t *testing.T) {
 	}
 
 	s.text = text // the plan was not used up by what was refused
-	order = s.order(connect.Apply, "conservative")
-	order.Kept = &kept
-	record, err = Run(t.Context(), order)
+	opts = s.order(connect.Apply, "conservative")
+	opts.Kept = &kept
+	record, err = Run(t.Context(), opts)
 	s.must(err)
 	if record.Run.Outcome != Applied {
 		t.Errorf("%s: %v", record.Run.Outcome, record.Targets[0].Findings)

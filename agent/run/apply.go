@@ -15,90 +15,90 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// maxRounds is how often a plan is made in one run: images move the media
-// point, and what then may go is planned anew. After that the next run is due.
+// maxRounds limits how often a task is planned in one run. Recording media images
+// advances the media recovery point, so planning again can free more segments.
 const maxRounds = 3
 
 // applier applies one task on one target.
 type applier struct {
-	*planner
-	job       job
-	described *running // the plugin at the beginning: what it said of itself holds for a later process of it
-	claim     *claim   // of ApplyTask
-	writer    connect.Writer
-	clock     connect.Clock // of a simulated target that is open for changes; otherwise nil
-	shared    *targetState
-	key       *secondKey
-	round     int
-	record    *record.Target
-	// results of all actions so far, by the IDs of the record.
+	*runner
+	job        job
+	pluginInfo *runningPlugin // the initial process; its description also holds after a restart
+	lease      *Lease         // the target's ApplyTask lease
+	writer     connect.Writer
+	clock      connect.Clock // of a simulated target that is open for changes; otherwise nil
+	shared     *targetState
+	guard      *deletionGuard
+	round      int
+	record     *record.Target
+	// results holds the results so far, by action ID.
 	results map[string]plugins.Result
-	// unclear are actions of earlier runs of which nobody knows what became, as
-	// sameDeed names them.
-	unclear map[string]string
-	place   map[string]int                   // of an action in the record
-	unheard []plugins.Result                 // of deletes, which the ledger has still to hear
-	stopped string                           // why no more segments are deleted in this run; empty: they are
-	savedBy map[recovery.SegmentID]time.Time // when this run made the copy of a segment, and read it back
-	// What this run let go: how large it was, and how to know it again.
-	deleted      map[recovery.SegmentID]int64
-	fingerprints map[recovery.SegmentID]string
-	extra        []finding.Finding // beside those of the plan
+	// unresolved holds the evidence for actions of earlier runs whose outcome is unknown,
+	// by idempotency key.
+	unresolved  map[string]string
+	actionIndex map[string]int                   // index in record.Actions, by action ID
+	unrecorded  []plugins.Result                 // delete results not yet written to the ledger
+	stopReason  string                           // why this run deletes no more segments; empty if it continues
+	verifiedAt  map[recovery.SegmentID]time.Time // when this run made and verified a segment's copy
+	// Sizes and fingerprints of the segments that this run deleted.
+	deleted           map[recovery.SegmentID]int64
+	fingerprints      map[recovery.SegmentID]string
+	reconcileFindings []finding.Finding // reported along with the plan's findings
 }
 
-func (r *planner) newApplier(j job) *applier {
-	return &applier{planner: r, job: j, shared: &targetState{}, results: map[string]plugins.Result{}, unclear: map[string]string{},
-		place: map[string]int{}, savedBy: map[recovery.SegmentID]time.Time{}, deleted: map[recovery.SegmentID]int64{}, fingerprints: map[recovery.SegmentID]string{}}
+func (r *runner) newApplier(j job) *applier {
+	return &applier{runner: r, job: j, shared: &targetState{}, results: map[string]plugins.Result{}, unresolved: map[string]string{},
+		actionIndex: map[string]int{}, verifiedAt: map[recovery.SegmentID]time.Time{}, deleted: map[recovery.SegmentID]int64{}, fingerprints: map[recovery.SegmentID]string{}}
 }
 
-// applyJob plans a task on a target, and does what was planned as far as the
-// second key lets it.
-func (r *planner) applyJob(ctx context.Context, j job, shared *targetState) record.Target {
+// applyJob plans a task on a target and performs the actions that the deletion guard
+// permits.
+func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) record.Target {
 	a := r.newApplier(j)
 	a.shared = shared
 	t, err := a.apply(ctx)
-	var why *Stopped
+	var stop *StopError
 	switch {
 	case err == nil:
-	case errors.As(err, &why):
-		t.Findings = append([]finding.Finding{finding.New(why.Code, "%s", why.Why)}, t.Findings...)
+	case errors.As(err, &stop):
+		t.Findings = append([]finding.Finding{finding.New(stop.Code, "%s", stop.Why)}, t.Findings...)
 	case ctx.Err() != nil && t.Name != "":
-		if lost(ctx) {
+		if IsLeaseLost(ctx) {
 			t.Findings = append([]finding.Finding{finding.New(finding.RunStopped, "%s: %v", j.target.Name, context.Cause(ctx))}, t.Findings...)
 		}
 	case t.Name == "":
-		return r.failed(j, err)
+		return r.failedRecord(j, err)
 	default:
-		t.Error, t.Failure = err.Error(), failureOf(err)
+		t.Error, t.Failure = err.Error(), failureKind(err)
 	}
 	return t
 }
 
-// apply goes through the rounds. The record is of no name when nothing could
-// be planned; with an error it holds what was done before.
+// apply plans and executes the task. The returned record has no name if planning failed;
+// after any other error it holds the actions performed so far.
 func (a *applier) apply(ctx context.Context) (t record.Target, err error) {
-	if a.job.failed != nil {
-		return record.Target{}, a.job.failed
+	if a.job.pluginErr != nil {
+		return record.Target{}, a.job.pluginErr
 	}
-	known, err := a.known(ctx, a.job)
+	known, err := a.isKnownTarget(ctx, a.job)
 	if err != nil {
 		return record.Target{}, err
 	}
 	if !known {
-		return a.first(ctx)
+		return a.planFirstRun(ctx)
 	}
-	a.claim, err = a.claimed(ctx, ledger.Firing{Target: a.job.target.Name, Task: ApplyTask, Policy: a.job.policy.Name})
+	a.lease, err = a.AcquireLease(ctx, ledger.Firing{Target: a.job.target.Name, Task: ApplyTask, Policy: a.job.policy.Name})
 	if err != nil {
 		return record.Target{}, err
 	}
-	defer a.release(ctx, a.claim, Applied)
-	ctx, end := a.claim.during(ctx)
+	defer a.ReleaseLease(ctx, a.lease, Applied)
+	ctx, end := a.lease.Context(ctx)
 	defer end()
-	if a.described, err = a.planner.plugin(a.job.task.Plugin); err != nil {
+	if a.pluginInfo, err = a.runner.plugin(a.job.task.Plugin); err != nil {
 		return record.Target{}, err
 	}
-	defer func() { err = errors.Join(err, a.close()) }()
-	if err := a.settle(ctx); err != nil {
+	defer func() { err = errors.Join(err, a.closeWriter()) }()
+	if err := a.reconcile(ctx); err != nil {
 		return record.Target{}, err
 	}
 	first, err := a.plan(ctx)
@@ -106,16 +106,16 @@ func (a *applier) apply(ctx context.Context) (t record.Target, err error) {
 		return record.Target{}, err
 	}
 	a.record = &first.record
-	a.record.Findings = append(a.extra, a.record.Findings...)
-	a.placeActions()
+	a.record.Findings = append(a.reconcileFindings, a.record.Findings...)
+	a.indexActions()
 	if err := a.checkConfig(); err != nil { // reported even if there is nothing to do
 		a.block(&first, []finding.Finding{finding.New(finding.ConfigChanged, "%v", err)})
 	}
-	return a.rounds(ctx, first)
+	return a.runRounds(ctx, first)
 }
 
-// open opens the target for changes, once.
-func (a *applier) open(ctx context.Context) error {
+// openWriter opens the target for changes unless it is open already.
+func (a *applier) openWriter(ctx context.Context) error {
 	if a.writer != nil {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (a *applier) open(ctx context.Context) error {
 	return nil
 }
 
-func (a *applier) close() error {
+func (a *applier) closeWriter() error {
 	if a.writer == nil {
 		return nil
 	}
@@ -137,48 +137,47 @@ func (a *applier) close() error {
 	return nil
 }
 
-// placeActions notes where each action stands in the record.
-func (a *applier) placeActions() {
+func (a *applier) indexActions() {
 	for i, action := range a.record.Actions {
-		a.place[action.ID] = i
+		a.actionIndex[action.ID] = i
 	}
 }
 
-// first plans on a target that the ledger knows nothing of: whatever its state
-// folder, its holds and its notes were, this ledger does not have them.
-func (a *applier) first(ctx context.Context) (record.Target, error) {
+// planFirstRun plans without applying on a target that the ledger has not seen. The
+// target's holds and notes may be in another ledger.
+func (a *applier) planFirstRun(ctx context.Context) (record.Target, error) {
 	p, err := a.plan(ctx)
 	if err != nil {
 		return record.Target{}, err
 	}
-	a.block(&p, []finding.Finding{finding.New(finding.FirstRun, "%s: the ledger knows nothing of it yet: this run is a plan", a.job.target.Name)})
+	a.block(&p, []finding.Finding{finding.New(finding.FirstRun, "%s: the ledger has no record of this target yet, so this first run is a dry run", a.job.target.Name)})
 	return p.record, nil
 }
 
-// plan plans once: with the plugin, or what was kept.
+// plan makes the plan for one round.
 func (a *applier) plan(ctx context.Context) (jobPlan, error) {
 	var p jobPlan
-	var failed error
-	err := a.observing(ctx, a.job.target, func(seen *observation) {
-		p, failed = a.planOrKept(ctx, a.job, a.shared.observation(seen.asker))
+	var planErr error
+	err := a.Observe(ctx, a.job.target, func(seen *QueryCache) {
+		p, planErr = a.planJob(ctx, a.job, a.shared.queryCache(seen.source))
 	})
-	return p, errors.Join(err, failed)
+	return p, errors.Join(err, planErr)
 }
 
-// rounds does what was planned, and plans again where the plan asks for it.
-func (a *applier) rounds(ctx context.Context, p jobPlan) (record.Target, error) {
+// runRounds executes the plan, and plans again as long as the plugin asks for it.
+func (a *applier) runRounds(ctx context.Context, p jobPlan) (record.Target, error) {
 	var err error
 	for a.round = 1; !p.blocked && len(p.plan.Actions) > 0; a.round++ {
-		if err = a.do(ctx, p); err != nil || !p.plan.Again || a.round == maxRounds || a.job.kept != nil {
+		if err = a.executePlan(ctx, p); err != nil || !p.plan.Again || a.round == maxRounds || a.job.saved != nil {
 			break
 		}
-		if p, err = a.again(ctx); err != nil {
+		if p, err = a.replan(ctx); err != nil {
 			break
 		}
 	}
-	if a.key != nil && len(a.key.seen.Inventories) > 0 {
-		if read := a.readBack(context.WithoutCancel(ctx)); err == nil {
-			err = read
+	if a.guard != nil && len(a.guard.snapshot.Inventories) > 0 {
+		if readErr := a.readBack(context.WithoutCancel(ctx)); err == nil {
+			err = readErr
 		}
 	}
 	if err == nil && !p.blocked {
@@ -187,72 +186,71 @@ func (a *applier) rounds(ctx context.Context, p jobPlan) (record.Target, error) 
 	return *a.record, err
 }
 
-// do carries out one plan.
-func (a *applier) do(ctx context.Context, p jobPlan) error {
+// executePlan checks one plan with the deletion guard and performs its actions.
+func (a *applier) executePlan(ctx context.Context, p jobPlan) error {
 	if p.plan.Actions = a.withhold(p.plan.Actions); len(p.plan.Actions) == 0 {
 		return nil
 	}
 	a.shared.invalidate()
-	if err := a.open(ctx); err != nil {
-		a.skip(p.plan.Actions, err.Error())
+	if err := a.openWriter(ctx); err != nil {
+		a.skipRemaining(p.plan.Actions, err.Error())
 		return err
 	}
-	if a.key == nil || len(a.key.seen.Inventories) == 0 {
-		a.key = newSecondKey(a.job.target, a.bindings(a.job), p.seen, a.Now, a.look)
+	if a.guard == nil || len(a.guard.snapshot.Inventories) == 0 {
+		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), p.snapshot, a.Now, a.takeSnapshot)
 	}
-	began := time.Now()
-	err := a.checkPlan(ctx, p.plan.Actions)
+	start := time.Now()
+	err := a.guardPlan(ctx, p.plan.Actions)
 	if err == nil && a.round == 1 {
 		err = a.checkLogContent(ctx)
 	}
 	if err == nil {
-		err = a.takeKept(ctx)
+		err = a.consumeSavedPlan(ctx)
 	}
 	if err != nil {
-		a.skip(p.plan.Actions, err.Error())
+		a.skipRemaining(p.plan.Actions, err.Error())
 		return err
 	}
-	err = a.perform(ctx, a.withoutArchives(p.plan))
-	a.Log.Info("carried out", "run", a.ID, "target", a.job.target.Name, "policy", a.job.policy.Name, "task", a.job.task.Name,
-		"round", a.round, "actions", len(p.plan.Actions), "dur", time.Since(began))
+	err = a.perform(ctx, a.skipArchivesWithoutStore(p.plan))
+	a.Log.Info("plan executed", "run", a.ID, "target", a.job.target.Name, "policy", a.job.policy.Name, "task", a.job.task.Name,
+		"round", a.round, "actions", len(p.plan.Actions), "dur", time.Since(start))
 	return err
 }
 
-// checkPlan has the deletion guard check a whole plan against a fresh snapshot
-// before any of it is run.
-func (a *applier) checkPlan(ctx context.Context, actions []plugins.Action) error {
+// guardPlan has the deletion guard check a whole plan against a fresh snapshot before any
+// of it is run.
+func (a *applier) guardPlan(ctx context.Context, actions []plugins.Action) error {
 	if !a.job.needsSnapshot(actions...) {
 		return nil
 	}
-	a.key.changed()
-	if err := a.key.refresh(ctx); err != nil {
+	a.guard.invalidate()
+	if err := a.guard.refresh(ctx); err != nil {
 		return err
 	}
-	if why := a.key.disagrees(actions); why != nil {
-		return why
+	if stop := a.guard.checkPlan(actions); stop != nil {
+		return stop
 	}
 	return nil
 }
 
-// lookWithin is how long an observation may take.
-const lookWithin = 10 * time.Minute
+const observeTimeout = 10 * time.Minute
 
-// look observes the target anew, with the host's own questions.
-func (a *applier) look(ctx context.Context) (look, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+// takeSnapshot observes the target again, independently of the plugin.
+func (a *applier) takeSnapshot(ctx context.Context) (Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	var seen look
-	var looked error
-	err := a.observing(ctx, a.job.target, func(o *observation) {
-		view := o.view()
-		if seen, looked = lookAt(ctx, view, a.job.target, a.job.binding().retention()); looked == nil {
-			seen.readStart(ctx, view, a.job.target)
+	var seen Snapshot
+	var observeErr error
+	err := a.Observe(ctx, a.job.target, func(o *QueryCache) {
+		view := o.View()
+		if seen, observeErr = Take(ctx, view, a.job.target, a.job.constraint().retention()); observeErr == nil {
+			seen.ReadStartTime(ctx, view, a.job.target)
 		}
 	})
-	return seen, errors.Join(err, looked)
+	return seen, errors.Join(err, observeErr)
 }
 
-// nextRound tells the plugin the results so far.
+// nextRound adds the results so far to the plugin's request.
 func (a *applier) nextRound() {
 	a.job.request.Round++
 	a.job.request.Earlier = a.job.request.Earlier[:0]
@@ -261,8 +259,8 @@ func (a *applier) nextRound() {
 	}
 }
 
-// again plans the next round. Its actions get IDs of their own.
-func (a *applier) again(ctx context.Context) (jobPlan, error) {
+// replan plans the next round. Its action IDs are prefixed with the round number.
+func (a *applier) replan(ctx context.Context) (jobPlan, error) {
 	a.nextRound()
 	p, err := a.plan(ctx)
 	if err != nil {
@@ -278,13 +276,13 @@ func (a *applier) again(ctx context.Context) (jobPlan, error) {
 		}
 		p.record.Actions[i].ID, p.record.Actions[i].After = action.ID, append([]string{}, action.After...)
 	}
-	a.merge(p.record)
+	a.mergeRound(p.record)
 	return p, nil
 }
 
-// merge adds a later round to the record: what may go is judged by the newest
-// round, what was done stays.
-func (a *applier) merge(later record.Target) {
+// mergeRound adds a later round to the record. The verdicts are replaced; actions and
+// findings accumulate.
+func (a *applier) mergeRound(later record.Target) {
 	later.Actions = append(a.record.Actions, later.Actions...)
 	for _, f := range a.record.Findings {
 		if !slices.Contains(later.Findings, f) {
@@ -292,5 +290,5 @@ func (a *applier) merge(later record.Target) {
 		}
 	}
 	*a.record = later
-	a.placeActions()
+	a.indexActions()
 }

@@ -59,11 +59,11 @@ func (c *counting) Read(b []byte) (int, error) {
 // facts gives what the journal shows of its receivers.
 func (s *station) facts() ibmi.JournalFacts {
 	s.t.Helper()
-	r := newPlanner(s.order(connect.Plan, "conservative"))
+	r := newRunner(s.order(connect.Plan, "conservative"))
 	var facts ibmi.JournalFacts
-	s.must(r.observing(s.t.Context(), s.target, func(o *observation) {
+	s.must(r.Observe(s.t.Context(), s.target, func(o *QueryCache) {
 		var err error
-		facts, err = ibmi.ReadJournal(s.t.Context(), o.view(), s.target)
+		facts, err = ibmi.ReadJournal(s.t.Context(), o.View(), s.target)
 		s.must(err)
 	}))
 	return facts
@@ -129,11 +129,11 @@ func TestAnotherOfItsNameIsNotSaved(t *testing.T) {
 	s := ready(t)
 	h := s.watch()
 	n := s.noting()
-	r := newPlanner(s.order(connect.Apply, "conservative"))
+	r := newRunner(s.order(connect.Apply, "conservative"))
 	a := r.newApplier(job{target: s.target})
-	seen, err := a.look(t.Context())
+	seen, err := a.takeSnapshot(t.Context())
 	s.must(err)
-	a.key = &secondKey{seen: seen}
+	a.guard = &deletionGuard{snapshot: seen}
 	first := seen.Inventories[0].Segments[0]
 	for _, other := range []plugins.Action{
 		{Segment: first.ID, Fingerprint: first.Fingerprint + " and again", Store: "vault"},

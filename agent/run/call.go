@@ -8,35 +8,34 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 )
 
-// mostLate is how often a plugin may let a run wait until a limit is over. Each
-// time is as long as a call may last, and with a thousand targets a plugin that
-// hangs would take the night.
-const mostLate = 2
+// maxPluginTimeouts is the number of timeouts after which a run stops calling a plugin.
+// Otherwise a hanging plugin would cost one full timeout for each target.
+const maxPluginTimeouts = 2
 
-// LateError says that a plugin did not answer in time so often that it is not
-// tried any more in the run.
-type LateError struct{ Times int }
+// TooManyTimeoutsError reports that a plugin was skipped because it timed out repeatedly
+// in this run.
+type TooManyTimeoutsError struct{ Count int }
 
-func (e *LateError) Error() string {
-	return fmt.Sprintf("not tried on this target: in this run it did not answer in time %d times", e.Times)
+func (e *TooManyTimeoutsError) Error() string {
+	return fmt.Sprintf("skipped on this target after %d timeouts in this run", e.Count)
 }
 
-// call has a job's plugin do something, and once more in a new process where the
-// one that it was in dies of it. It gives the process that did it.
-func (r *planner) call(ctx context.Context, j job, do func(*running) error) (*running, error) {
+// callPlugin calls the job's plugin. If the process dies, it restarts the plugin and
+// retries once. It returns the process that answered.
+func (r *runner) callPlugin(ctx context.Context, j job, do func(*runningPlugin) error) (*runningPlugin, error) {
 	name := j.task.Plugin
 	plugin, err := r.plugin(name)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.hangs(name); err != nil {
+	if err := r.checkTimeouts(name); err != nil {
 		return nil, &PluginError{name, err}
 	}
 	err = do(plugin)
-	if ctx.Err() == nil && died(err) {
+	if ctx.Err() == nil && pluginDied(err) {
 		r.Log.Warn("plugin died", "plugin", name, "target", j.target.String(), "policy", j.policy.Name, "err", err)
-		if other, ok := r.restart(ctx, plugin, name); ok {
-			plugin, err = other, do(other)
+		if restarted, ok := r.restartPlugin(ctx, plugin, name); ok {
+			plugin, err = restarted, do(restarted)
 		}
 	}
 	if err == nil {
@@ -44,42 +43,41 @@ func (r *planner) call(ctx context.Context, j job, do func(*running) error) (*ru
 	}
 	if ctx.Err() == nil && errors.As(err, new(*pluginhost.DeadlineError)) {
 		r.mu.Lock()
-		r.late[name]++
+		r.timeouts[name]++
 		r.mu.Unlock()
 	}
 	return nil, &PluginError{name, err}
 }
 
-// hangs says why a plugin is not tried any more; nil: it is.
-func (r *planner) hangs(name string) error {
+// checkTimeouts returns an error if the plugin has timed out too often.
+func (r *runner) checkTimeouts(name string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.late[name] < mostLate {
+	if r.timeouts[name] < maxPluginTimeouts {
 		return nil
 	}
-	return &LateError{r.late[name]}
+	return &TooManyTimeoutsError{r.timeouts[name]}
 }
 
-// unusable gives why plugins of jobs can't be used, each reason once.
-func unusable(jobs []job) []error {
+// pluginErrors returns the distinct errors of the jobs whose plugin is unusable.
+func pluginErrors(jobs []job) []error {
 	var list []error
-	told := make(map[string]bool)
+	reported := make(map[string]bool)
 	for _, j := range jobs {
-		if j.failed != nil && !told[j.failed.Error()] {
-			told[j.failed.Error()] = true
-			list = append(list, j.failed)
+		if j.pluginErr != nil && !reported[j.pluginErr.Error()] {
+			reported[j.pluginErr.Error()] = true
+			list = append(list, j.pluginErr)
 		}
 	}
 	return list
 }
 
-// noneUsable is the error of a run that could do nothing, as no job has a plugin
-// that can be used; nil: there is one.
-func noneUsable(jobs []job) error {
+// errIfNoUsablePlugin returns the plugin errors if no job has a usable plugin.
+func errIfNoUsablePlugin(jobs []job) error {
 	for _, j := range jobs {
-		if j.failed == nil {
+		if j.pluginErr == nil {
 			return nil
 		}
 	}
-	return errors.Join(unusable(jobs)...)
+	return errors.Join(pluginErrors(jobs)...)
 }

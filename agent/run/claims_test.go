@@ -102,14 +102,14 @@ func TestClaimedByOthers(t *testing.T) {
 		}
 		s.must(lease.Release(t.Context(), "done"))
 	}
-	order := s.order(connect.Apply, "unsaved")
-	order.Key = "2026-06-02T02:00"
-	if record, err := Run(t.Context(), order); err != nil || record.Run.Outcome != Applied {
+	opts := s.order(connect.Apply, "unsaved")
+	opts.Key = "2026-06-02T02:00"
+	if record, err := Run(t.Context(), opts); err != nil || record.Run.Outcome != Applied {
 		t.Errorf("%s, %v", record.Run.Outcome, err)
 	}
-	order = s.order(connect.Apply, "unsaved")
-	order.Key = "2026-06-02T02:00"
-	if record, err := Run(t.Context(), order); err != nil || len(record.Run.Skipped) != 1 || !record.Run.Skipped[0].Fired {
+	opts = s.order(connect.Apply, "unsaved")
+	opts.Key = "2026-06-02T02:00"
+	if record, err := Run(t.Context(), opts); err != nil || len(record.Run.Skipped) != 1 || !record.Run.Skipped[0].Fired {
 		t.Errorf("a second time: %+v, %v", record.Run, err)
 	}
 }
@@ -127,16 +127,16 @@ func TestInterruptedFiringIsRunAgain(t *testing.T) {
 		}
 		return w
 	}
-	order := s.order(connect.Apply, "unsaved")
-	order.Key = "2026-06-02T02:00"
-	if _, err := Run(ctx, order); !errors.Is(err, context.Canceled) {
+	opts := s.order(connect.Apply, "unsaved")
+	opts.Key = "2026-06-02T02:00"
+	if _, err := Run(ctx, opts); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	s.wrap = nil
 	for _, fired := range []bool{false, true} {
-		order := s.order(connect.Apply, "unsaved")
-		order.Key = "2026-06-02T02:00"
-		record, err := Run(t.Context(), order)
+		opts := s.order(connect.Apply, "unsaved")
+		opts.Key = "2026-06-02T02:00"
+		record, err := Run(t.Context(), opts)
 		if err != nil || len(record.Run.Skipped) > 0 != fired || !fired && (record.Run.Outcome != Applied || record.Targets[0].ReadBack.Deleted == 0) {
 			t.Errorf("%+v, %v", record.Run, err)
 		}
@@ -148,9 +148,9 @@ func TestInterruptedFiringIsRunAgain(t *testing.T) {
 func TestFiringThatFoundOthersIsRunAgain(t *testing.T) {
 	s := ready(t)
 	fire := func() record.Record {
-		order := s.order(connect.Apply, "unsaved")
-		order.Key = "2026-06-02T02:00"
-		record, err := Run(t.Context(), order)
+		opts := s.order(connect.Apply, "unsaved")
+		opts.Key = "2026-06-02T02:00"
+		record, err := Run(t.Context(), opts)
 		s.must(err)
 		return record
 	}

@@ -23,7 +23,7 @@ func moved(by time.Duration) func() time.Time {
 func (s *station) died(actions ...plugins.Action) {
 	s.t.Helper()
 	for _, task := range []string{"unsaved/receivers", ApplyTask} {
-		lease, err := s.ledger.Claim(s.t.Context(), ledger.Firing{Target: "ORDERS", Task: task, Policy: "unsaved", Run: "died", By: "a test", For: defaultLease})
+		lease, err := s.ledger.Claim(s.t.Context(), ledger.Firing{Target: "ORDERS", Task: task, Policy: "unsaved", Run: "died", By: "a test", For: DefaultLeaseDuration})
 		s.must(err)
 		if task == ApplyTask && len(actions) > 0 {
 			s.must(s.ledger.Intend(s.t.Context(), lease, actions))
@@ -98,9 +98,9 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 				}
 				return tampered
 			}
-			order := s.order(connect.Apply, "unsaved")
-			order.Now = func() time.Time { return s.now() }
-			record, err := Run(t.Context(), order)
+			opts := s.order(connect.Apply, "unsaved")
+			opts.Now = func() time.Time { return s.now() }
+			record, err := Run(t.Context(), opts)
 			if err != nil && test.deleted < 0 {
 				t.Fatal(err)
 			}

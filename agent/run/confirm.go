@@ -10,27 +10,26 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// leastWait is how long is waited before a plugin is asked again that names no
-// time, or less.
-const leastWait = time.Second
+// minPollInterval is the minimum delay before a plugin is asked again.
+const minPollInterval = time.Second
 
-// confirm asks the plugin what became of an action, again and again while it
-// is pending, until its time is over. What the system refused needs no
-// confirming; a plugin that can't confirm leaves the word of the system.
-func (a *applier) confirm(ctx context.Context, action plugins.Action, result plugins.Result, within time.Duration) plugins.Result {
-	if result.State == plugins.Failed || !a.described.Confirms() {
-		return settledResult(result)
+// confirm polls the plugin for the outcome of an action until it is no longer pending or
+// the timeout expires. The target's own result stands if the target rejected the action
+// or the plugin cannot confirm.
+func (a *applier) confirm(ctx context.Context, action plugins.Action, result plugins.Result, timeout time.Duration) plugins.Result {
+	if result.State == plugins.Failed || !a.pluginInfo.Confirms() {
+		return finalResult(result)
 	}
-	deadline := a.targetNow().Add(within)
+	deadline := a.targetNow().Add(timeout)
 	for {
-		said, err := a.confirmOnce(ctx, action, within)
+		said, err := a.confirmOnce(ctx, action, timeout)
 		switch {
 		case err != nil:
-			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; it could not be confirmed: %v", result.Evidence, err)}
+			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; confirmation failed: %v", result.Evidence, err)}
 		case said.State != plugins.Pending:
-			return settledResult(said)
+			return finalResult(said)
 		case !a.targetNow().Before(deadline):
-			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("still pending after %s: %s", within, said.Evidence)}
+			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("still pending after %s: %s", timeout, said.Evidence)}
 		}
 		if err := a.wait(ctx, min(said.After, deadline.Sub(a.targetNow()))); err != nil { // the last check is at the deadline
 			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%v while it was pending: %s", err, said.Evidence)}
@@ -38,44 +37,44 @@ func (a *applier) confirm(ctx context.Context, action plugins.Action, result plu
 	}
 }
 
-// confirmOnce asks once, on a fresh observation.
-func (a *applier) confirmOnce(ctx context.Context, action plugins.Action, within time.Duration) (plugins.Result, error) {
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), within)
+// confirmOnce asks the plugin for the outcome once, restarting it if it has died.
+func (a *applier) confirmOnce(ctx context.Context, action plugins.Action, timeout time.Duration) (plugins.Result, error) {
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	plugin, err := a.planner.plugin(a.job.task.Plugin)
+	plugin, err := a.runner.plugin(a.job.task.Plugin)
 	if err != nil {
 		return plugins.Result{}, err
 	}
-	said, err := a.ask(step, plugin, action)
-	if step.Err() == nil && died(err) {
-		if other, ok := a.restart(step, plugin, a.job.task.Plugin); ok { // a question can be asked again
-			return a.ask(step, other, action)
+	result, err := a.callConfirm(step, plugin, action)
+	if step.Err() == nil && pluginDied(err) {
+		if restarted, ok := a.restartPlugin(step, plugin, a.job.task.Plugin); ok { // confirming is read-only, so it is safe to repeat
+			return a.callConfirm(step, restarted, action)
 		}
 	}
-	return said, err
+	return result, err
 }
 
-// ask has a plugin confirm an action on a fresh observation.
-func (a *applier) ask(ctx context.Context, plugin *running, action plugins.Action) (plugins.Result, error) {
-	var said plugins.Result
-	var failed error
-	err := a.observing(ctx, a.job.target, func(seen *observation) {
-		view := seen.view()
-		said, failed = plugin.Confirm(ctx, action, view, a.progress(a.job.target))
-		if refused := view.Refusals(); len(refused) > 0 { // what it says then is not believed
-			failed = &PluginError{a.job.task.Plugin, errors.New(strings.Join(refused, "; "))}
+// callConfirm has a plugin confirm an action against fresh observations.
+func (a *applier) callConfirm(ctx context.Context, plugin *runningPlugin, action plugins.Action) (plugins.Result, error) {
+	var result plugins.Result
+	var confirmErr error
+	err := a.Observe(ctx, a.job.target, func(seen *QueryCache) {
+		view := seen.View()
+		result, confirmErr = plugin.Confirm(ctx, action, view, a.progress(a.job.target))
+		if refused := view.Refusals(); len(refused) > 0 { // do not trust a plugin that sent forbidden queries
+			confirmErr = &PluginError{a.job.task.Plugin, errors.New(strings.Join(refused, "; "))}
 		}
 	})
-	return said, errors.Join(err, failed)
+	return result, errors.Join(err, confirmErr)
 }
 
-// settledResult makes anything that is no outcome unknown.
-func settledResult(r plugins.Result) plugins.Result {
+// finalResult maps any state that is not a final outcome to Unknown.
+func finalResult(r plugins.Result) plugins.Result {
 	switch r.State {
 	case plugins.Done, plugins.Failed, plugins.Retry, plugins.Unknown:
 		return r
 	default:
-		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("its outcome is %q: %s", r.State, r.Evidence)}
+		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("unexpected outcome %q: %s", r.State, r.Evidence)}
 	}
 }
 
@@ -90,10 +89,10 @@ func (a *applier) targetNow() time.Time {
 var errWaitInterrupted = errors.New("interrupted")
 
 // wait sleeps for d, or advances a simulated target's clock by d. The minimum is
-// leastWait. It returns errWaitInterrupted if ctx is canceled.
+// minPollInterval. It returns errWaitInterrupted if ctx is canceled.
 func (a *applier) wait(ctx context.Context, d time.Duration) error {
 	if a.clock != nil {
-		switch err := a.clock.Advance(ctx, max(d, leastWait)); {
+		switch err := a.clock.Advance(ctx, max(d, minPollInterval)); {
 		case err == nil:
 			return nil
 		case ctx.Err() == nil:
@@ -108,7 +107,7 @@ func (a *applier) wait(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return errWaitInterrupted
-	case <-after(max(d, leastWait)):
+	case <-after(max(d, minPollInterval)):
 		return nil
 	}
 }

@@ -11,47 +11,47 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// custom has the plugin do its own action. One that meanwhile asks or sends what
-// it may not is believed in nothing: the error ends the run.
-func (a *applier) custom(ctx context.Context, action plugins.Action) (plugins.Result, error) {
-	plugin, err := a.planner.plugin(a.job.task.Plugin)
+// performCustom has the plugin perform its own action. If the plugin sends a forbidden
+// query or command, its result is discarded and the error ends the run.
+func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+	plugin, err := a.runner.plugin(a.job.task.Plugin)
 	if err != nil {
 		return plugins.Result{State: plugins.Failed, Evidence: err.Error()}, nil
 	}
 	if !plugin.Performs() {
-		return plugins.Result{State: plugins.Failed, Evidence: "the plugin performs no actions itself"}, nil
+		return plugins.Result{State: plugins.Failed, Evidence: "the plugin does not perform custom actions"}, nil
 	}
-	within := cmp.Or(action.Within, commandWithin)
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), within)
+	timeout := cmp.Or(action.Within, commandTimeout)
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	var result plugins.Result
-	var failed error
+	var performErr error
 	var refused []string
-	err = a.observing(step, a.job.target, func(seen *observation) {
-		view := seen.view()
-		result, failed = plugin.Perform(step, action, view, a.handing(action, view), a.progress(a.job.target))
+	err = a.Observe(step, a.job.target, func(seen *QueryCache) {
+		view := seen.View()
+		result, performErr = plugin.Perform(step, action, view, a.commandSender(action, view), a.progress(a.job.target))
 		refused = view.Refusals()
 	})
 	if len(refused) > 0 {
-		why := stopped(finding.QuestionRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
-		return plugins.Result{State: plugins.Unknown, Evidence: why.Why}, why
+		stop := stopErrorf(finding.QuestionRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
+		return plugins.Result{State: plugins.Unknown, Evidence: stop.Why}, stop
 	}
-	if err := errors.Join(err, failed); err != nil {
+	if err := errors.Join(err, performErr); err != nil {
 		return plugins.Result{State: plugins.Unknown, Evidence: err.Error()}, nil
 	}
-	return a.confirm(ctx, action, result, within), nil
+	return a.confirm(ctx, action, result, timeout), nil
 }
 
-// handing gives the way in which a plugin sends the command of its action, word
-// for word as it was planned, and no other.
-func (a *applier) handing(action plugins.Action, view *view) func(context.Context, plugins.Command) (mq.Answer, error) {
+// commandSender returns the function through which a plugin can send its action's
+// command, exactly as planned, and no other.
+func (a *applier) commandSender(action plugins.Action, view *View) func(context.Context, plugins.Command) (mq.Answer, error) {
 	return func(ctx context.Context, c plugins.Command) (mq.Answer, error) {
 		if c == (plugins.Command{}) || c != action.Command {
-			refused := &mq.Refused{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Why: "it is not the action's own command"}
+			refused := &mq.Refused{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Why: "it is not the command that was planned for the action"}
 			view.Refused(refused)
 			return mq.Answer{}, refused
 		}
-		answer, _, err := a.writer.Do(ctx, c)
-		return answer, err
+		response, _, err := a.writer.Do(ctx, c)
+		return response, err
 	}
 }

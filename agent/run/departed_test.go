@@ -13,8 +13,8 @@ import (
 )
 
 // lookOf is a look at the logs of inventories.
-func lookOf(inventories ...recovery.Inventory) look {
-	return newLook(platform.Snapshot{Inventories: inventories})
+func lookOf(inventories ...recovery.Inventory) Snapshot {
+	return NewSnapshot(platform.Snapshot{Inventories: inventories})
 }
 
 // asked is a log that other looks are held against.
@@ -23,19 +23,19 @@ var asked = keptLog{from: 1, to: 9, restart: 6, media: 3}
 // otherLooks are later looks at the log of asked, and what of each says that it
 // is another log, or the same gone back; empty: nothing does.
 func otherLooks() map[string]struct {
-	later look
+	later Snapshot
 	says  string
 } {
-	change := func(l keptLog, with func(*recovery.Inventory)) look {
+	change := func(l keptLog, with func(*recovery.Inventory)) Snapshot {
 		inv := l.inventory()
 		with(&inv)
 		return lookOf(inv)
 	}
 	same := func(*recovery.Inventory) {}
 	anew := lookOf(asked.inventory())
-	anew.started = "2026-05-28 01.00.00"
+	anew.StartTime = "2026-05-28 01.00.00"
 	return map[string]struct {
-		later look
+		later Snapshot
 		says  string
 	}{
 		"the same":              {change(asked, same), ""},
@@ -51,9 +51,9 @@ func otherLooks() map[string]struct {
 	}
 }
 
-func plannedLook() look {
+func plannedLook() Snapshot {
 	l := lookOf(asked.inventory())
-	l.started = "2026-05-01 06.00.00"
+	l.StartTime = "2026-05-01 06.00.00"
 	return l
 }
 
@@ -62,14 +62,14 @@ func plannedLook() look {
 func TestDeparted(t *testing.T) {
 	for name, test := range otherLooks() {
 		t.Run(name, func(t *testing.T) {
-			why := departed(plannedLook(), test.later)
+			why := Discontinuity(plannedLook(), test.later)
 			if (why == "") != (test.says == "") || !strings.Contains(why, test.says) {
 				t.Errorf("%q, want %q", why, test.says)
 			}
 		})
 	}
 	unsaid := lookOf(asked.inventory())
-	if why := departed(unsaid, plannedLook()); why != "" {
+	if why := Discontinuity(unsaid, plannedLook()); why != "" {
 		t.Errorf("a start that was not said before: %s", why)
 	}
 }
@@ -79,15 +79,15 @@ func TestDeparted(t *testing.T) {
 func TestRefreshStopsAtAnotherLog(t *testing.T) {
 	for name, test := range otherLooks() {
 		t.Run(name, func(t *testing.T) {
-			k := newSecondKey(keptJob().target, nil, plannedLook(), time.Now, func(context.Context) (look, error) { return test.later, nil })
+			k := newDeletionGuard(keptJob().target, nil, plannedLook(), time.Now, func(context.Context) (Snapshot, error) { return test.later, nil })
 			err := k.refresh(t.Context())
-			var why *Stopped
+			var why *StopError
 			switch {
-			case test.says == "" && (err != nil || len(k.seen.there) != len(test.later.there)):
-				t.Errorf("%v, %d segments seen", err, len(k.seen.there))
+			case test.says == "" && (err != nil || len(k.snapshot.Present) != len(test.later.Present)):
+				t.Errorf("%v, %d segments seen", err, len(k.snapshot.Present))
 			case test.says != "" && (!errors.As(err, &why) || why.Code != finding.RunStopped || !strings.Contains(why.Why, test.says)):
 				t.Errorf("%v, want one that says %q", err, test.says)
-			case test.says != "" && (!k.stale || k.seen.started != plannedLook().started):
+			case test.says != "" && (!k.isStale || k.snapshot.StartTime != plannedLook().StartTime):
 				t.Error("it is judged by what is of another log")
 			}
 		})

@@ -44,7 +44,7 @@ func TestPicturesOfPlugins(t *testing.T) {
 		if test.want.Points == nil {
 			test.want.Points, test.want.Marks = []record.Dot{}, []record.Mark{}
 		}
-		if diff := cmp.Diff(test.want, drawing(test.picture)); diff != "" {
+		if diff := cmp.Diff(test.want, chartRecord(test.picture)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

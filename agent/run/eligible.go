@@ -16,24 +16,24 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Eligibility says whether one segment may go.
+// Eligibility is the result of checking whether one segment may be deleted.
 type Eligibility struct {
 	Target   string    `json:"target"`
 	Segment  string    `json:"segment"`
 	Eligible bool      `json:"eligible"`
 	Why      string    `json:"why"`
-	Observed time.Time `json:"observed"` // on the target's own clock; zero: not known
+	Observed time.Time `json:"observed"` // by the target's clock; zero if unknown
 }
 
-// Binding is the retention that one task of a policy requires on a target.
-type Binding struct {
+// Constraint is the retention that one task of a policy requires on a target.
+type Binding /*rename:Binding:Constraint*/ struct {
 	Policy      string
 	Promise     recovery.Promise
 	Generations int // z/OS: page set backups that the site keeps; 0: all
 }
 
-// BindingOf returns the retention that a task requires.
-func BindingOf(policy policies.Policy, task policies.Task) Binding {
+// ConstraintOf returns the retention that a task requires.
+func BindingOf /*rename:BindingOf:ConstraintOf*/ (policy policies.Policy, task policies.Task) Binding {
 	generations, _ := task.Config.Get(archives.GenerationsSetting).(int64)
 	return Binding{Policy: policy.Name, Promise: task.Promise(), Generations: int(max(generations, 0))}
 }
@@ -42,31 +42,30 @@ func (b Binding) retention() platform.Retention {
 	return platform.Retention{Promise: b.Promise, Generations: b.Generations}
 }
 
-// Eligible asks the second key about one segment: a fresh observation, and
-// every promise that binds the target; a no names the policy that says it. No
-// plugin is asked.
+// Eligible takes a fresh snapshot and checks whether one segment, given as NAME or
+// LIBRARY/NAME, may be deleted under all constraints. It calls no plugin.
 //
-// Segment is NAME or LIBRARY/NAME. A doubt is a no with its reason; the error
-// is that of the connection or of the context.
-func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, bindings []Binding, segment string) (Eligibility, error) {
-	answer := Eligibility{Target: target.Name, Segment: segment}
+// Missing or contradictory data makes the segment ineligible, with a reason. An error
+// comes from the connection or the context.
+func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constraints []Binding, segment string) (Eligibility, error) {
+	result := Eligibility{Target: target.Name, Segment: segment}
 	reader, err := gate.Reader(ctx, target)
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	defer func() { _ = reader.Close() }() // nothing was written
-	seen, err := lookAt(ctx, reader, target, platform.Retention{})
+	seen, err := Take(ctx, reader, target, platform.Retention{})
 	if err != nil {
-		return answer, err
+		return result, err
 	}
 	for _, inv := range seen.Inventories {
-		answer.Observed = inv.Observed
+		result.Observed = inv.Observed
 	}
-	answer.Eligible, answer.Why = judge(seen, bindings, segment)
-	return answer, nil
+	result.Eligible, result.Why = eligibilityByName(seen, constraints, segment)
+	return result, nil
 }
 
-func judge(seen look, bindings []Binding, segment string) (bool, string) {
+func eligibilityByName(seen Snapshot, constraints []Binding, segment string) (bool, string) {
 	library, name, qualified := strings.Cut(segment, "/")
 	if !qualified {
 		library, name = "", segment
@@ -81,21 +80,21 @@ func judge(seen look, bindings []Binding, segment string) (bool, string) {
 	}
 	switch {
 	case len(found) > 1 && found[0].ID.Library == found[1].ID.Library:
-		return false, "it stands twice in the list of segments"
+		return false, "it is listed twice"
 	case len(found) > 1:
-		return false, fmt.Sprintf("%s stands in several libraries: say LIBRARY/%s", name, name)
+		return false, fmt.Sprintf("%s exists in several libraries; specify LIBRARY/%s", name, name)
 	case len(found) == 0:
-		return false, strings.TrimSuffix("it is not in the list of segments; "+seen.whole(), "; ")
+		return false, strings.TrimSuffix("it is not in the list of segments; "+seen.IncompleteReason(), "; ")
 	}
-	return allowed(seen, bindings, found[0])
+	return eligibility(seen, constraints, found[0])
 }
 
-// allowed asks about one segment under each promise; the first no ends it, and
-// names the policy where it is the policy's. A yes has the reason of the first
-// promise.
-func allowed(seen look, bindings []Binding, segment recovery.Segment) (bool, string) {
+// eligibility checks one segment against each constraint. It returns the reason of the
+// first constraint that retains the segment, or else the first constraint's reason for
+// deleting it.
+func eligibility(seen Snapshot, constraints []Binding, segment recovery.Segment) (bool, string) {
 	why := ""
-	for _, b := range bindings {
+	for _, b := range constraints {
 		decision := seen.Decide(b.retention())
 		var refusal *recovery.Refusal
 		if errors.As(recovery.GuardFor(decision).Allow(segment.ID, segment.Fingerprint), &refusal) {
@@ -104,16 +103,16 @@ func allowed(seen look, bindings []Binding, segment recovery.Segment) (bool, str
 			}
 			return false, fmt.Sprintf("policy %s: %s", b.Policy, refusal.Why)
 		}
-		why = cmp.Or(why, verdictOn(decision, segment.ID))
+		why = cmp.Or(why, verdictReason(decision, segment.ID))
 	}
 	if why == "" {
-		return false, "no policy speaks of it"
+		return false, "no policy applies to it"
 	}
 	return true, why
 }
 
-// verdictOn returns the reason for a segment's verdict.
-func verdictOn(decision recovery.Decision, id recovery.SegmentID) string {
+// verdictReason returns the reason for a segment's verdict.
+func verdictReason(decision recovery.Decision, id recovery.SegmentID) string {
 	for _, manager := range decision.Managers {
 		for i, s := range manager.Inventory.Segments {
 			if s.ID == id {

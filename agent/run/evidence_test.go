@@ -28,7 +28,7 @@ func TestEvidence(t *testing.T) {
 		"CL":              {"CPF7022: Entries not complete.", errors.New("CPF7022"), "CPF7022 CPF7022: Entries not complete."},
 		"nothing":         {"", nil, ""},
 	} {
-		if got := evidence(mq.Answer{Body: []byte(test.body)}, test.err); got != test.want {
+		if got := formatEvidence(mq.Answer{Body: []byte(test.body)}, test.err); got != test.want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

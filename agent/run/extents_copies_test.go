@@ -17,13 +17,13 @@ import (
 )
 
 // look observes the log as a run does.
-func (s *extentSite) look() look {
+func (s *extentSite) look() Snapshot {
 	s.t.Helper()
-	r := newPlanner(s.order(connect.Plan, "saved"))
-	var seen look
-	s.must(r.observing(s.t.Context(), s.target, func(o *observation) {
+	r := newRunner(s.order(connect.Plan, "saved"))
+	var seen Snapshot
+	s.must(r.Observe(s.t.Context(), s.target, func(o *QueryCache) {
 		var err error
-		seen, err = lookAt(s.t.Context(), o.view(), s.target, platform.Retention{})
+		seen, err = Take(s.t.Context(), o.View(), s.target, platform.Retention{})
 		s.must(err)
 	}))
 	return seen
@@ -31,9 +31,9 @@ func (s *extentSite) look() look {
 
 // put has the store keep a content as the copy of an extent of this log, which
 // a run made that the ledger knows.
-func (s *extentSite) put(seen look, by string, number int, content []byte) {
+func (s *extentSite) put(seen Snapshot, by string, number int, content []byte) {
 	s.t.Helper()
-	segment, ok := seen.segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)})
+	segment, ok := seen.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)})
 	if !ok {
 		s.t.Fatalf("%d is not there", number)
 	}
@@ -61,7 +61,7 @@ func archived(t *testing.T) *extentSite {
 // stays checks that a run deleted nothing from an extent on, and says why.
 func (s *extentSite) stays(target record.Target, from int, says string) {
 	s.t.Helper()
-	if !strings.Contains(sayings(target), says) || outcomeOf(target, false) == Applied {
+	if !strings.Contains(sayings(target), says) || taskOutcome(target, false) == Applied {
 		s.t.Errorf("it does not say %q: %s", says, sayings(target))
 	}
 	if got := s.contents(from, 120); len(got) != 120-from+1 {
@@ -126,7 +126,7 @@ func TestExtentOfAnotherIncarnation(t *testing.T) {
 	before := len(s.manifestsOf(105))
 	s.change(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
 	target := s.apply("fast-startup") // the ledger knows the target: its points did not go back
-	if outcomeOf(target, false) == Applied && len(s.manifestsOf(105)) != before+1 {
+	if taskOutcome(target, false) == Applied && len(s.manifestsOf(105)) != before+1 {
 		t.Errorf("%d copies: %s", len(s.manifestsOf(105)), sayings(target))
 	}
 	s.wants(target, each(100, 114, "archive N done", "delete N done"))

@@ -113,7 +113,7 @@ func (n *extentNights) night() {
 	promised, needed := n.promised(m), min(m.Restart, m.Media)
 	before := n.contents(promised, m.Current)
 	target := n.apply(n.policy)
-	if target.Error != "" || critical(target) {
+	if target.Error != "" || hasCriticalFinding(target) {
 		n.t.Errorf("a false alarm: %q, %v", target.Error, target.Findings)
 	}
 	for _, a := range target.Actions {

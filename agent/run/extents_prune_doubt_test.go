@@ -41,7 +41,7 @@ func TestExtentPruneByTheErrorLog(t *testing.T) {
 	s.wants(s.apply("fast-startup"), each(100, 114, "delete N done"))
 	s.logPoints("S0000119.LOG", "S0000118.LOG")
 	seen := s.look()
-	if why := seen.whole(); why != "" {
+	if why := seen.IncompleteReason(); why != "" {
 		t.Fatalf("the points are not known: %s", why)
 	}
 	told := false
@@ -123,21 +123,21 @@ func TestEndsIn(t *testing.T) {
 			if joined {
 				inv.Copies = []recovery.Copy{c}
 			}
-			if at, known := endsIn(inv)(c); at != test.at || known != (test.at > 0) {
+			if at, known := copyLocator(inv)(c); at != test.at || known != (test.at > 0) {
 				t.Errorf("%s, joined %t: %d, %t; want %d", name, joined, at, known, test.at)
 			}
 		}
 	}
-	if at, known := endsIn(inv)(copyOf("S9999990.LOG", earlier)); at != 991 || !known {
+	if at, known := copyLocator(inv)(copyOf("S9999990.LOG", earlier)); at != 991 || !known {
 		t.Errorf("before all that is there: %d, %t", at, known)
 	}
 	journal := recovery.Inventory{QueueManager: "ORDERS", Incarnation: "QMORDERS/AMQAJRN", Segments: []recovery.Segment{segment("AMQA000003", 3, recovery.Online)}}
 	receiver := copyOf("AMQA000003", "")
-	if _, known := endsIn(journal)(receiver); known {
+	if _, known := copyLocator(journal)(receiver); known {
 		t.Error("a receiver that does not join the chain has a place")
 	}
 	journal.Copies = []recovery.Copy{receiver}
-	if at, known := endsIn(journal)(receiver); at != 3 || !known {
+	if at, known := copyLocator(journal)(receiver); at != 3 || !known {
 		t.Errorf("a receiver: %d, %t", at, known)
 	}
 }

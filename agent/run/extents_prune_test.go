@@ -82,7 +82,7 @@ func TestExtentCopiesPruned(t *testing.T) {
 	if list, err := s.restoreFor(connect.Apply, 0); err != nil || len(list) != 7 {
 		t.Errorf("what is needed comes back: %v, %v", list, err)
 	}
-	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: pruning})
+	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: PruneTask})
 	if err != nil || len(runs) != 3 || runs[0].Outcome != Applied {
 		t.Errorf("recorded: %+v, %v", runs, err)
 	}
@@ -107,7 +107,7 @@ func TestExtentPruneEnded(t *testing.T) {
 	if fates, err := Prune(ctx, order); !errors.Is(err, context.Canceled) || len(s.copies()) != 15 {
 		t.Errorf("%s, %v, after %d questions", fatesText(fates), err, asked)
 	}
-	s.shift.Add(int64(defaultLease))
+	s.shift.Add(int64(DefaultLeaseDuration))
 	fates, err := s.prune(connect.Apply)
 	if err != nil || fatesText(fates) != each(100, 107, "N gone")+", "+each(108, 114, "N stays") {
 		t.Errorf("%s, %v", fatesText(fates), err)

@@ -87,8 +87,8 @@ func TestExtentReportRefused(t *testing.T) {
 			t.Errorf("evidence %q", a.Evidence)
 		}
 	}
-	if outcomeOf(target, false) != InPart || slices.Contains(s.reported(), 103) || len(s.reported()) != 9 {
-		t.Errorf("%s, reported %v", outcomeOf(target, false), s.reported())
+	if taskOutcome(target, false) != InPart || slices.Contains(s.reported(), 103) || len(s.reported()) != 9 {
+		t.Errorf("%s, reported %v", taskOutcome(target, false), s.reported())
 	}
 	s.hook.before, s.hook.after = nil, nil
 	// ARCHLOG names the oldest that waits, and nothing tells of the newer ones: word
@@ -118,7 +118,7 @@ func TestExtentReportNotAuthorised(t *testing.T) {
 	if got, want := extentOutcomes(target), each(100, 109, "archive N done", "mark-archived N failed"); got != want {
 		t.Errorf("actions\n%s\nwant\n%s", got, want)
 	}
-	if outcomeOf(target, false) != InPart || !strings.Contains(sayings(target), "AMQ8135E") || len(s.reported()) != 0 {
+	if taskOutcome(target, false) != InPart || !strings.Contains(sayings(target), "AMQ8135E") || len(s.reported()) != 0 {
 		t.Errorf("%s", sayings(target))
 	}
 	s.hook.before, s.hook.after = nil, nil
@@ -157,7 +157,7 @@ func TestExtentReportWithoutStore(t *testing.T) {
 			t.Errorf("%s %s is done", a.Kind, a.Object)
 		}
 	}
-	if len(s.reported()) != 0 || len(s.there()) != 13 || outcomeOf(target, false) == Applied {
+	if len(s.reported()) != 0 || len(s.there()) != 13 || taskOutcome(target, false) == Applied {
 		t.Errorf("reported %v, %v are there, %v", s.reported(), s.there(), target.Findings)
 	}
 }

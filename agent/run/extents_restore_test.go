@@ -157,7 +157,7 @@ func TestExtentsRestoredForRestart(t *testing.T) {
 	for _, lost := range []int{110, 116, 117} { // one that only a rebuild reads, and two that a restart does
 		s.must(os.Remove(s.path(lost)))
 	}
-	if target := s.run(connect.Plan, "saved").Targets[0]; len(target.Actions) != 0 || !critical(target) {
+	if target := s.run(connect.Plan, "saved").Targets[0]; len(target.Actions) != 0 || !hasCriticalFinding(target) {
 		t.Errorf("%v", target.Findings)
 	}
 	list, err := s.restoreFor(connect.Apply, recovery.Restart)
@@ -220,11 +220,11 @@ func TestExtentRestoreCutShort(t *testing.T) {
 	s.hook.read = nil
 
 	// The process dies: its part stays, and its record is open.
-	dead := &restorer{planner: newPlanner(s.order(connect.Plan, "saved"))}
-	dead.order = RestoreOrder{Order: dead.Order, Target: s.target, Segments: []string{mq.ExtentName(114)}}
-	seen, wanted, _, err := dead.choose(t.Context())
+	dead := &restorer{runner: newRunner(s.order(connect.Plan, "saved"))}
+	dead.opts = RestoreOrder{Order: dead.Order, Target: s.target, Segments: []string{mq.ExtentName(114)}}
+	seen, wanted, _, err := dead.selectSegments(t.Context())
 	s.must(err)
-	s.must(s.ledger.Begin(t.Context(), dead.begun(wanted, []Restored{dead.intended(seen, wanted[0])})))
+	s.must(s.ledger.Begin(t.Context(), dead.newRecord(wanted, []Restored{dead.plannedResult(seen, wanted[0])})))
 	left := filepath.Join(s.log, ".mqhk-restore-"+mq.ExtentName(114))
 	s.must(os.WriteFile(left, make([]byte, 5000), 0o600))
 	s.wants(s.apply("fast-startup"), "") // it hinders no run

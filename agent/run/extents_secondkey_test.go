@@ -79,7 +79,7 @@ func TestExtentsStopWhen(t *testing.T) {
 						test.happen(s)
 					case what == removes && id.Name == mq.ExtentName(102) && when != "before":
 						test.happen(s)
-						s.shift.Store(int64(lookAgain))
+						s.shift.Store(int64(maxSnapshotAge))
 					}
 				}
 				s.hook.after = func(what string, id recovery.SegmentID, done bool) {
@@ -97,7 +97,7 @@ func TestExtentsStopWhen(t *testing.T) {
 				if len(unlinked) > want || len(unlinked) < want-1 {
 					t.Errorf("unlinked %v", unlinked)
 				}
-				if outcomeOf(target, false) == Applied || test.says != "" && !strings.Contains(sayings(target), test.says) {
+				if taskOutcome(target, false) == Applied || test.says != "" && !strings.Contains(sayings(target), test.says) {
 					t.Errorf("%s does not say %q", sayings(target), test.says)
 				}
 				for _, a := range target.Actions[len(unlinked):] {
@@ -139,12 +139,12 @@ func TestExtentsProvenAgain(t *testing.T) {
 	s.hook.before = func(what string, id recovery.SegmentID) {
 		if what == removes && id.Name == mq.ExtentName(102) {
 			s.must(os.Remove(control))
-			s.shift.Store(int64(lookAgain))
+			s.shift.Store(int64(maxSnapshotAge))
 		}
 	}
 	s.run(connect.Apply, "conservative")
 	s.hook.before = nil
-	if target := s.run(connect.Apply, "conservative").Targets[0]; !critical(target) || s.openExtents() == 0 {
+	if target := s.run(connect.Apply, "conservative").Targets[0]; !hasCriticalFinding(target) || s.openExtents() == 0 {
 		t.Errorf("%d open: %s", s.openExtents(), sayings(target))
 	}
 	s.holdsFrom(103, 130)
@@ -197,7 +197,7 @@ func TestChangedExtentStays(t *testing.T) {
 				if got := s.contents(105, 130); len(got) != 26 {
 					t.Errorf("%d are left", len(got))
 				}
-				if outcomeOf(target, false) == Applied {
+				if taskOutcome(target, false) == Applied {
 					t.Errorf("%s", sayings(target))
 				}
 			})

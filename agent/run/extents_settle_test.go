@@ -43,7 +43,7 @@ func batches(actions []plugins.Action) [][]plugins.Action {
 func (s *extentSite) action(kind plugins.Kind, number int) plugins.Action {
 	s.t.Helper()
 	id := recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
-	segment, ok := s.look().segment(id)
+	segment, ok := s.look().Segment(id)
 	if !ok {
 		s.t.Fatalf("%d is not there", number)
 	}
@@ -106,10 +106,10 @@ func TestExtentsDiedAndRestored(t *testing.T) {
 		t.Fatalf("%v, %v", list, err)
 	}
 	a := s.applierOn("fast-startup")
-	seen, err := a.look(t.Context())
+	seen, err := a.takeSnapshot(t.Context())
 	s.must(err)
 	for _, one := range doomed[8:] {
-		if state, evidence := a.cameOf(t.Context(), ledger.OpenIntent{Action: one}, seen); state != plugins.Failed || !strings.Contains(evidence, "it is there") {
+		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: one}, seen); state != plugins.Failed || !strings.Contains(evidence, "it is there") {
 			t.Errorf("%s: %s, %s", one.Object, state, evidence)
 		}
 	}
@@ -120,7 +120,7 @@ func TestExtentsDiedAndRestored(t *testing.T) {
 // applierOn is one of a run that has not begun.
 func (s *extentSite) applierOn(policy string) *applier {
 	s.t.Helper()
-	return newPlanner(s.order(connect.Apply, policy)).newApplier(job{target: s.target})
+	return newRunner(s.order(connect.Apply, policy)).newApplier(job{target: s.target})
 }
 
 // An applier that died between the copy and the word to the queue manager, or

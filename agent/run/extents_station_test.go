@@ -178,7 +178,7 @@ func (s *extentSite) apply(policy string) record.Target {
 // actions in their order.
 func (s *extentSite) wants(target record.Target, actions string) {
 	s.t.Helper()
-	if target.Error != "" || critical(target) {
+	if target.Error != "" || hasCriticalFinding(target) {
 		s.t.Errorf("error %q, findings %v", target.Error, target.Findings)
 	}
 	if got := extentOutcomes(target); got != actions {

@@ -6,32 +6,32 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 )
 
-// ConnectionError says that a target could not be reached.
+// ConnectionError reports that a target could not be reached.
 type ConnectionError struct{ Err error }
 
 func (e *ConnectionError) Error() string { return e.Err.Error() }
 func (e *ConnectionError) Unwrap() error { return e.Err }
 
-// The kinds of failure of a task on a target, as the record names them.
+// The values of record.Target.Failure.
 const (
 	FailedPlugin     = "plugin"
 	FailedConnection = "connection"
-	FailedClaim      = "claimed"      // others are at work on the target
-	FailedKept       = "plan-refused" // the kept plan does not fit any more
-	FailedOtherwise  = "other"
+	FailedLocked     = "claimed"      // the target is locked by another agent
+	FailedSavedPlan  = "plan-refused" // the saved plan is out of date
+	FailedOther      = "other"
 )
 
-func failureOf(err error) string {
+func failureKind(err error) string {
 	switch {
 	case errors.As(err, new(*PluginError)):
 		return FailedPlugin
 	case errors.As(err, new(*ConnectionError)):
 		return FailedConnection
 	case errors.As(err, new(*ledger.Held)):
-		return FailedClaim
+		return FailedLocked
 	case errors.As(err, new(*PlanRefused)):
-		return FailedKept
+		return FailedSavedPlan
 	default:
-		return FailedOtherwise
+		return FailedOther
 	}
 }

@@ -214,7 +214,7 @@ func TestStoppedOnTheWay(t *testing.T) {
 		}
 		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			if n == 2 {
-				ending, shift = true, lookAgain
+				ending, shift = true, maxSnapshotAge
 			}
 			return next()
 		}
@@ -246,7 +246,7 @@ func TestStartedAnewOnTheWay(t *testing.T) {
 		}
 		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			if n == 2 {
-				shift = lookAgain
+				shift = maxSnapshotAge
 			}
 			return next()
 		}

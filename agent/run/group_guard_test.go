@@ -126,7 +126,7 @@ func TestGuardRejectsLyingPlugin(t *testing.T) {
 			g.lie(kind, name)
 			result := g.run(connect.Apply, test.policy).Targets[0]
 			refusal := findingText(result, finding.GuardRefused)
-			if (refusal == "") != (test.want == "") || !strings.Contains(refusal, test.want) || test.want == "" && critical(result) {
+			if (refusal == "") != (test.want == "") || !strings.Contains(refusal, test.want) || test.want == "" && hasCriticalFinding(result) {
 				t.Errorf("findings %v, want a refusal with %q", result.Findings, test.want)
 			}
 			if got := g.catalog(); !slices.Equal(got, want) {
@@ -199,16 +199,16 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	g := newGroupSite(t, 0)
 	deleted, migrated, untouched := g.archiveLog("QM01", 1, 1), g.archiveLog("QM01", 1, 2), g.archiveLog("QM01", 2, 1)
-	a := newPlanner(g.order(connect.Apply, "delete"))
+	a := newRunner(g.order(connect.Apply, "delete"))
 	applier := a.newApplier(a.jobs()[0])
-	before, err := applier.look(t.Context())
+	before, err := applier.takeSnapshot(t.Context())
 	g.must(err)
 	g.scratch(deleted)
 	g.open(func(e *sim.Estate) {
 		_, err := e.Submit(t.Context(), mq.Question{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
 		g.must(err)
 	})
-	after, err := applier.look(t.Context())
+	after, err := applier.takeSnapshot(t.Context())
 	g.must(err)
 	for _, test := range []struct {
 		kind plugins.Kind
@@ -221,9 +221,9 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 		{plugins.KindArchive, migrated, plugins.Done},
 		{plugins.KindArchive, untouched, plugins.Failed},
 	} {
-		segment, _ := before.segment(recovery.SegmentID{QueueManager: "QM01", Name: test.name})
+		segment, _ := before.Segment(recovery.SegmentID{QueueManager: "QM01", Name: test.name})
 		intent := ledger.OpenIntent{Action: plugins.Action{Kind: test.kind, Segment: segment.ID, Fingerprint: segment.Fingerprint}}
-		if got, evidence := applier.cameOf(t.Context(), intent, after); got != test.want {
+		if got, evidence := applier.intentOutcome(t.Context(), intent, after); got != test.want {
 			t.Errorf("%s %s: %s (%s), want %s", test.kind, test.name, got, evidence, test.want)
 		}
 	}
@@ -231,19 +231,19 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 
 // Active log data sets are reused, so only RBAs show whether the log went back.
 func TestRestartPositionOnZOS(t *testing.T) {
-	at := func(from recovery.Position, name string) look {
+	at := func(from recovery.Position, name string) Snapshot {
 		l := lookOf(recovery.Inventory{
 			QueueManager: "QM01",
 			Segments:     []recovery.Segment{{ID: recovery.SegmentID{Name: "A9"}}, {ID: recovery.SegmentID{Name: "DS01"}}},
 			Needs:        []recovery.Need{{Kind: recovery.Restart, From: from, Name: name}},
 		})
-		l.stable = true
+		l.StablePositions = true
 		return l
 	}
-	if why := departed(at(0x1000, "DS01"), at(0x9000, "A9")); why != "" {
+	if why := Discontinuity(at(0x1000, "DS01"), at(0x9000, "A9")); why != "" {
 		t.Errorf("after the ring wrapped: %s", why)
 	}
-	if why := departed(at(0x9000, "DS01"), at(0x1000, "DS01")); !strings.Contains(why, "went back") {
+	if why := Discontinuity(at(0x9000, "DS01"), at(0x1000, "DS01")); !strings.Contains(why, "went back") {
 		t.Errorf("after a cold start: %q", why)
 	}
 }

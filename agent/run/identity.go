@@ -28,22 +28,22 @@ const minDifferingExtents = 2
 //
 // Only the content reveals a cold start once the new log has passed the old
 // extent numbers and the queue manager has been restarted again.
-func (r *planner) rewrittenExtents(ctx context.Context, writer connect.Writer, seen look) []string {
+func (r *runner) rewrittenExtents(ctx context.Context, writer connect.Writer, seen Snapshot) []string {
 	if seen.Directory == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, archiveWithin)
+	ctx, cancel := context.WithTimeout(ctx, archiveTimeout)
 	defer cancel()
 	var names []string
 	for _, c := range slices.Backward(seen.Inventories[0].Copies) {
-		s, there := seen.segment(c.Segment)
-		if !there || s.State != recovery.Online && s.State != recovery.Saved || slices.Contains(names, s.ID.Name) {
+		s, exists := seen.Segment(c.Segment)
+		if !exists || s.State != recovery.Online && s.State != recovery.Saved || slices.Contains(names, s.ID.Name) {
 			continue
 		}
-		switch err := r.sameAsCopy(ctx, writer, c); {
+		switch err := r.CompareWithCopy(ctx, writer, c); {
 		case err == nil:
 			return nil
-		case errors.Is(err, errOther):
+		case errors.Is(err, ErrContentDiffers):
 			names = append(names, s.ID.Name)
 		default: // the queue manager may have removed the extent meanwhile
 			r.Log.Debug("cannot compare extent with its copy", "segment", s.ID.Name, "err", err)
@@ -58,31 +58,31 @@ func (r *planner) rewrittenExtents(ctx context.Context, writer connect.Writer, s
 // checkLogContent stops the run and records a log reset if the extents on disk
 // are not the ones that were archived. The next run archives them again.
 func (a *applier) checkLogContent(ctx context.Context) error {
-	seen := a.key.seen
+	seen := a.guard.snapshot
 	names := a.rewrittenExtents(ctx, a.writer, seen)
 	if len(names) < minDifferingExtents {
 		return nil
 	}
-	newest, _ := seen.copyOf(recovery.SegmentID{QueueManager: a.job.target.Name, Name: names[0]})
+	newest, _ := seen.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.Name, Name: names[0]})
 	if multi.SameStart(newest.Incarnation, seen.Inventories[0].Incarnation) {
-		return stopped(finding.RunStopped, "%s: %s differ from their archived copies, and the queue manager has not restarted since; if they are damaged, move them out of the log directory and run mqhk archive restore",
+		return stopErrorf(finding.RunStopped, "%s: %s differ from their archived copies, and the queue manager has not restarted since; if they are damaged, move them out of the log directory and run mqhk archive restore",
 			a.job.target.Name, strings.Join(names, " and "))
 	}
 	seen.Reverted = true
-	a.wasPutBack(a.job.target.Name, true)
-	if err := a.remember(ctx, a.job, seen); err != nil {
+	a.noteReverted(a.job.target.Name, true)
+	if err := a.recordSnapshot(ctx, a.job, seen); err != nil {
 		return err
 	}
-	return stopped(finding.MarkWentBack, "%s: %s differ from their archived copies: the queue manager was cold-started or restored from a backup; the next run ignores the old copies",
+	return stopErrorf(finding.MarkWentBack, "%s: %s differ from their archived copies: the queue manager was cold-started or restored from a backup; the next run ignores the old copies",
 		a.job.target.Name, strings.Join(names, " and "))
 }
 
 // checkLogContent refuses to restore copies into a log whose extents are not the
 // ones that were archived. Copies selected by checksum are exempt.
-func (r *restorer) checkLogContent(ctx context.Context, writer connect.Writer, seen look, wanted []stored) error {
-	unchecked := func(k stored) bool {
-		_, there := seen.segment(k.id())
-		return !there && !k.explicit
+func (r *restorer) checkLogContent(ctx context.Context, writer connect.Writer, seen Snapshot, wanted []storedSegment) error {
+	unchecked := func(seg storedSegment) bool {
+		_, exists := seen.Segment(seg.id())
+		return !exists && !seg.explicit
 	}
 	if !slices.ContainsFunc(wanted, unchecked) {
 		return nil
@@ -92,21 +92,21 @@ func (r *restorer) checkLogContent(ctx context.Context, writer connect.Writer, s
 		return nil
 	}
 	return fmt.Errorf("restoring on %s: %w: the content of %s in %s differs from the archived content, as it does after a cold start or crtmqm; if you are sure that the files are only damaged, select the copies by checksum (FIRST@CHECKSUM..LAST; see mqhk archive list --format json)",
-		r.order.Target, ErrOtherLog, strings.Join(names, " and "), seen.Directory)
+		r.opts.Target, ErrOtherLog, strings.Join(names, " and "), seen.Directory)
 }
 
 // minChecksumDigits is the minimum number of SHA-256 digits in NAME@CHECKSUM.
 const minChecksumDigits = 12
 
 // selectedBy reports whether an argument NAME@CHECKSUM names this copy.
-func (k stored) selectedBy(argument string) bool {
+func (k storedSegment) selectedBy(argument string) bool {
 	name, checksum, _ := strings.Cut(argument, "@")
 	return name == k.id().Name && len(checksum) >= minChecksumDigits && strings.HasPrefix(k.copies[0].SHA256, strings.ToLower(checksum))
 }
 
 // selectedByChecksum reports whether an argument names this copy by checksum, or
 // is a range that covers it and starts at an anchor copy of the same log.
-func (k stored) selectedByChecksum(arguments []string, anchors map[string]recovery.Copy) bool {
+func (k storedSegment) selectedByChecksum(arguments []string, anchors map[string]recovery.Copy) bool {
 	for argument, anchor := range anchors {
 		if same, _ := multi.SameLog(anchor.Incarnation, k.copies[0].Incarnation); same && coversExtent(argument, k.id().Name) {
 			return true
@@ -115,21 +115,21 @@ func (k stored) selectedByChecksum(arguments []string, anchors map[string]recove
 	return slices.ContainsFunc(arguments, k.selectedBy)
 }
 
-// restorableExtents reduces the stored extents to one entry per name: the copies
-// of the current log, or the copy that an argument selects by checksum. It fails
-// if an argument names an extent that only has copies of other logs.
-func restorableExtents(all []stored, seen look, arguments []string) ([]stored, error) {
+// restorableExtents reduces the stored extents to one entry per name: the copies of the
+// current log, or the copy that an argument selects by checksum. It fails if an argument
+// names an extent that only has copies of other logs.
+func restorableExtents(all []storedSegment, seen Snapshot, arguments []string) ([]storedSegment, error) {
 	if seen.Directory == "" {
 		return all, nil
 	}
 	anchors := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST
 	for _, argument := range arguments {
 		first, _, _ := strings.Cut(argument, "..")
-		if i := slices.IndexFunc(all, func(k stored) bool { return k.selectedBy(first) }); i >= 0 {
+		if i := slices.IndexFunc(all, func(k storedSegment) bool { return k.selectedBy(first) }); i >= 0 {
 			anchors[argument] = all[i].copies[0]
 		}
 	}
-	byName := make(map[string][]stored)
+	byName := make(map[string][]storedSegment)
 	for _, k := range all {
 		for _, c := range k.copies { // two stores may hold different content
 			k.copies = []recovery.Copy{c}
@@ -137,7 +137,7 @@ func restorableExtents(all []stored, seen look, arguments []string) ([]stored, e
 			byName[c.Segment.Name] = append(byName[c.Segment.Name], k)
 		}
 	}
-	var list []stored
+	var list []storedSegment
 	for _, k := range all {
 		name := k.id().Name
 		candidates, pending := byName[name]
@@ -145,34 +145,34 @@ func restorableExtents(all []stored, seen look, arguments []string) ([]stored, e
 			continue
 		}
 		delete(byName, name)
-		if one, ok := mergeCopies(candidates, seen.Inventories[0].Incarnation); ok {
-			list = append(list, one)
+		if merged, ok := mergeCopies(candidates, seen.Inventories[0].Incarnation); ok {
+			list = append(list, merged)
 		} else if slices.ContainsFunc(arguments, func(a string) bool { return coversExtent(a, name) }) {
 			return nil, otherLogError(candidates, seen)
 		}
 	}
-	return ordered(list, seen), nil
+	return sortStored(list, seen), nil
 }
 
 // mergeCopies combines the usable copies of one extent. Their incarnations differ
 // if the extent was archived again after a restart. It returns false if there
 // are none or if their contents conflict.
-func mergeCopies(candidates []stored, incarnation string) (stored, bool) {
-	explicit := slices.ContainsFunc(candidates, func(k stored) bool { return k.explicit })
-	var one stored
+func mergeCopies(candidates []storedSegment, incarnation string) (storedSegment, bool) {
+	explicit := slices.ContainsFunc(candidates, func(k storedSegment) bool { return k.explicit })
+	var merged storedSegment
 	for _, k := range candidates {
 		same, _ := multi.SameLog(incarnation, k.copies[0].Incarnation)
 		switch {
 		case !k.explicit && (explicit || !same):
-		case one.copies == nil:
-			one = k
-		case one.copies[0].SHA256 != k.copies[0].SHA256:
-			return stored{}, false
+		case merged.copies == nil:
+			merged = k
+		case merged.copies[0].SHA256 != k.copies[0].SHA256:
+			return storedSegment{}, false
 		default:
-			one.copies = append(one.copies, k.copies...)
+			merged.copies = append(merged.copies, k.copies...)
 		}
 	}
-	return one, one.copies != nil
+	return merged, merged.copies != nil
 }
 
 // coversExtent reports whether an argument NAME or FIRST..LAST includes an extent.
@@ -186,7 +186,7 @@ func coversExtent(argument, name string) bool {
 	return argument == name || errors.Join(errFrom, errTo, err) == nil && mq.ExtentDistance(from, number) >= 0 && mq.ExtentDistance(number, to) >= 0
 }
 
-func otherLogError(candidates []stored, seen look) error {
+func otherLogError(candidates []storedSegment, seen Snapshot) error {
 	var choices []string
 	for _, k := range candidates {
 		c := k.copies[0]

@@ -14,88 +14,88 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// judge holds against a plan what the host itself sees: on the very answers
-// that the plugin had, so that no question is asked twice. What may not be
-// done is found in a dry run as well.
-func (r *planner) judge(ctx context.Context, j job, p *jobPlan, seen *observation, refused []finding.Finding) error {
+// guardPlan checks a plugin's plan against the agent's own snapshot and blocks it if
+// anything is wrong. The snapshot is built from the responses that the plugin received,
+// so no query is sent twice. Dry runs are checked in the same way.
+func (r *runner) checkPlan(ctx context.Context, j job, p *jobPlan, seen *QueryCache, refused []finding.Finding) error {
 	var err error
 	if !j.needsSnapshot(p.plan.Actions...) {
-		var unknown []finding.Finding
+		var ledgerProblems []finding.Finding
 		if !p.record.NoLog { // verdicts on a log depend on holds and notes
-			unknown, err = r.ledgerFindings(ctx, j)
+			ledgerProblems, err = r.LedgerFindings(ctx, j)
 		}
-		r.block(p, append(refused, unknown...))
+		r.block(p, append(refused, ledgerProblems...))
 		return err
 	}
-	view := seen.view()
-	if p.seen, err = lookAt(ctx, view, j.target, j.binding().retention()); err != nil {
+	view := seen.View()
+	if p.snapshot, err = Take(ctx, view, j.target, j.constraint().retention()); err != nil {
 		return err
 	}
-	p.observed()
-	p.record.Windows = mq.IsWindowsPath(p.seen.Directory)
-	if r.Gate.Mode() == connect.Apply { // a start between the plan and the first delete is noticed too
-		p.seen.readStart(ctx, view, j.target)
+	p.setObservedTime()
+	p.record.Windows = mq.IsWindowsPath(p.snapshot.Directory)
+	if r.Gate.Mode() == connect.Apply { // detect a restart between planning and the first delete
+		p.snapshot.ReadStartTime(ctx, view, j.target)
 	}
-	if err := r.remember(ctx, j, p.seen); err != nil {
+	if err := r.recordSnapshot(ctx, j, p.snapshot); err != nil {
 		return err
 	}
-	if r.wasPutBack(j.target.Name, p.seen.Reverted) {
-		refused = append(refused, finding.New(finding.MarkWentBack, "%s: this run found that the log was put back to an older state; the next one goes on with it", j.target.Name))
+	if r.noteReverted(j.target.Name, p.snapshot.Reverted) {
+		refused = append(refused, finding.New(finding.MarkWentBack, "%s: this run found that the log was reverted to an older state; the next run will continue", j.target.Name))
 	}
-	unknown, err := r.ledgerFindings(ctx, j)
+	ledgerProblems, err := r.LedgerFindings(ctx, j)
 	if err != nil {
 		return err
 	}
-	refused = append(refused, unknown...)
+	refused = append(refused, ledgerProblems...)
 	if len(refused) == 0 {
-		refused = astray(j, p)
+		refused = checkScope(j, p)
 	}
 	if len(refused) == 0 {
-		refused = r.disagreements(j, p)
+		refused = r.guardFindings(j, p)
 	}
-	if len(refused) == 0 && j.kept == nil { // a kept plan has no verdicts of its own
-		refused = contradicted(j, p.plan)
+	if len(refused) == 0 && j.saved == nil { // a saved plan has no verdicts of its own
+		refused = checkVerdicts(j, p.plan)
 	}
 	r.block(p, refused)
 	return nil
 }
 
-// observed writes down when the host saw the target, where the plugin's plan says
-// nothing of its log: such a target is known by the next run all the same.
-func (p *jobPlan) observed() {
-	for _, inv := range p.seen.Inventories {
+// setObservedTime takes the observation time from the snapshot if the plugin's plan has
+// none, so that the next run knows the target.
+func (p *jobPlan) setObservedTime() {
+	for _, inv := range p.snapshot.Inventories {
 		if p.record.Observed == "" && !inv.Observed.IsZero() {
 			p.record.Observed = inv.Observed.Format(time.RFC3339)
 		}
 	}
 }
 
-// disagreements says what of a plan the second key does not let go. What the
-// task's own policy keeps is a plugin's mistake or lie; what only another
-// policy keeps is worth a warning where plans are compared, and ends an apply.
-func (r *planner) disagreements(j job, p *jobPlan) []finding.Finding {
-	all := r.bindings(j)
-	if why := newSecondKey(j.target, all[:1], p.seen, r.Now, nil).disagrees(p.plan.Actions); why != nil {
-		return []finding.Finding{finding.New(why.Code, "%s", why.Why)}
+// guardFindings runs the deletion guard on a plan. Deleting a segment that the task's own
+// policy retains is a plugin fault. Deleting one that only another policy retains is a
+// warning in a dry run and stops an apply.
+func (r *runner) guardFindings(j job, p *jobPlan) []finding.Finding {
+	all := r.constraintsFor(j)
+	if stop := newDeletionGuard(j.target, all[:1], p.snapshot, r.Now, nil).checkPlan(p.plan.Actions); stop != nil {
+		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
 	}
 	if len(all) == 1 {
 		return nil
 	}
-	why := newSecondKey(j.target, all, p.seen, r.Now, nil).disagrees(p.plan.Actions)
+	stop := newDeletionGuard(j.target, all, p.snapshot, r.Now, nil).checkPlan(p.plan.Actions)
 	switch {
-	case why == nil:
+	case stop == nil:
 		return nil
 	case r.Gate.Mode() == connect.Apply:
-		return []finding.Finding{finding.New(why.Code, "%s", why.Why)}
+		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
 	default:
-		return []finding.Finding{finding.New(finding.OtherPolicyKeeps, "%s", why.Why)}
+		return []finding.Finding{finding.New(finding.OtherPolicyKeeps, "%s", stop.Why)}
 	}
 }
 
-// bindings are all promises that bind the second key: that of the task, and
-// those of every task of the configuration that applies on this target.
-func (r *planner) bindings(j job) []Binding {
-	all := []Binding{j.binding()}
+// constraintsFor returns the retention constraints for a job: first its own, then those
+// of the other tasks that delete on its target.
+func (r *runner) constraintsFor(j job) []Binding {
+	all := []Binding{j.constraint()}
 	for _, b := range r.Binds(j.target) {
 		if b != all[0] {
 			all = append(all, b)
@@ -104,45 +104,45 @@ func (r *planner) bindings(j job) []Binding {
 	return all
 }
 
-// remember notes what was seen, for later runs. That a log was put back ends one
-// run that applies: a dry run, which nobody may have looked at, notes no more than
-// that it was.
-func (r *planner) remember(ctx context.Context, j job, seen look) error {
-	if !r.recorded || j.info().ObserveOnDemand {
+// recordSnapshot stores a snapshot in the ledger for later runs. A reverted log must stop
+// one apply, so a dry run, whose report may never be read, records only that the log was
+// reverted.
+func (r *runner) recordSnapshot(ctx context.Context, j job, seen Snapshot) error {
+	if !r.isRecorded || j.info().ObserveOnDemand {
 		return nil
 	}
 	for _, inv := range seen.Inventories {
 		if inv.Observed.IsZero() {
 			continue
 		}
-		sighting, note := ledger.SightingOf(inv), r.Ledger.See
-		sighting.PutBack = seen.Reverted
+		observation, save := ledger.SightingOf(inv), r.Ledger.See
+		observation.PutBack = seen.Reverted
 		if seen.Reverted && r.Gate.Mode() != connect.Apply {
-			note = r.Ledger.SeePutBack
+			save = r.Ledger.SeePutBack
 		}
-		if err := note(context.WithoutCancel(ctx), sighting); err != nil {
+		if err := save(context.WithoutCancel(ctx), observation); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// wasPutBack tells whether this run, which applies, has found before that the log
-// of a target was put back. It has noted that, so that a second look finds all in
-// order; but nothing more is done there in the same run.
-func (r *planner) wasPutBack(target string, now bool) bool {
+// noteReverted remembers whether the log of a target is reverted, and reports whether an
+// earlier task of this apply found that it was. The ledger has accepted the new state by
+// then, but nothing more may be done on the target in this run.
+func (r *runner) noteReverted(target string, isReverted bool) bool {
 	if r.Gate.Mode() != connect.Apply {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	before := r.putBack[target]
-	r.putBack[target] = before || now
-	return before && !now
+	before := r.reverted[target]
+	r.reverted[target] = before || isReverted
+	return before && !isReverted
 }
 
-// known tells whether a run has seen the target before this one.
-func (r *planner) known(ctx context.Context, j job) (bool, error) {
+// isKnownTarget reports whether an earlier run has observed the job's target.
+func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
 	if r.Ledger == nil {
 		return false, nil
 	}
@@ -153,9 +153,9 @@ func (r *planner) known(ctx context.Context, j job) (bool, error) {
 	return known, err
 }
 
-// block has nothing of a plan be done when there is a reason, and says so in
-// everything that shows it: the verdicts, the actions and the findings.
-func (r *planner) block(p *jobPlan, reasons []finding.Finding) {
+// block prevents all actions of a plan if there are any reasons, and updates the recorded
+// verdicts, actions and findings to match.
+func (r *runner) block(p *jobPlan, reasons []finding.Finding) {
 	if len(reasons) == 0 {
 		return
 	}
@@ -170,18 +170,17 @@ func (r *planner) block(p *jobPlan, reasons []finding.Finding) {
 		s := &t.Segments[i]
 		kind := recovery.ParseVerdictKind(s.Verdict)
 		if kind.Goes() || kind == recovery.Archive {
-			s.Verdict, s.Reason, s.Why = recovery.HoldBack.String(), string(reasons[0].Code), "nothing goes: "+reasons[0].Text
+			s.Verdict, s.Reason, s.Why = recovery.HoldBack.String(), string(reasons[0].Code), "deletion blocked: "+reasons[0].Text
 		}
-		count(&t.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
+		countSegment(&t.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
-	for _, inv := range p.seen.Inventories {
+	for _, inv := range p.snapshot.Inventories {
 		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.Promise{}).Managers[0].Outlook
-		t.Recovery.Outlook = outlookOf(outlook)
+		t.Recovery.Outlook = outlookRecord(outlook)
 	}
 }
 
-// critical tells whether a finding of a task is critical.
-func critical(t record.Target) bool {
-	worst, some := finding.Worst(t.Findings)
-	return some && worst == finding.Critical
+func hasCriticalFinding(t record.Target) bool {
+	worst, ok := finding.Worst(t.Findings)
+	return ok && worst == finding.Critical
 }

@@ -12,22 +12,22 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// KeptSchema is the version of a kept plan as it is written. A plan of any
-// other version is not read: it is carried out word for word or not at all.
+// Schema identifies the file format. Other versions are rejected, because a plan is
+// applied exactly or not at all.
 const KeptSchema = "mqhk.plan/v1"
 
-// Kept is a plan that was put away to be read, approved and carried out once.
+// Plan is a plan that was saved to be reviewed, approved and applied once.
 type Kept struct {
 	Schema string        `json:"schema"`
-	ID     string        `json:"id"`   // SHA-256 of all the rest, in hexadecimal
-	Made   time.Time     `json:"made"` // by the clock of the host that made it
+	ID     string        `json:"id"`   // hexadecimal SHA-256 of the other fields
+	Made   time.Time     `json:"made"` // by the clock of Host
 	Host   string        `json:"host"`
 	Totals record.Totals `json:"totals"` // of all tasks
 	Tasks  []KeptTask    `json:"tasks"`
 }
 
-// KeptTask is what one task of one policy would do on one target, and what it
-// was planned on.
+// Task holds the actions of one task on one target, and the state that they were planned
+// from.
 type KeptTask struct {
 	Target       string            `json:"target"`
 	Platform     string            `json:"platform"`
@@ -43,62 +43,61 @@ type KeptTask struct {
 	Actions      []KeptAction      `json:"actions"`
 }
 
-// KeptManager is how one queue manager's log stood when the plan was made.
+// QueueManager is the state of a queue manager's log when the plan was made.
 type KeptManager struct {
 	Name        string     `json:"name"`
 	Incarnation string     `json:"incarnation"`
-	Observed    string     `json:"observed"` // RFC 3339, by its own clock; empty: not known
-	Marks       []KeptMark `json:"marks"`
-	// Line names the segments from the oldest mark to the newest of all, in
-	// the order in which they were written. A hole without a name is empty.
-	Line []string `json:"line"`
-	// Restart is where the restart range begins. It is set where positions are
-	// stable, and is then compared instead of Marks.
+	Observed    string     `json:"observed"` // RFC 3339, by its own clock; empty if unknown
+	Points      []KeptMark `json:"marks"`
+	// Segments names the segments from the oldest recovery point onwards, oldest first. A
+	// missing segment whose name is unknown is "".
+	Segments []string `json:"line"`
+	// Restart is where the restart range begins. It is set where positions are stable,
+	// and is then compared instead of Points.
 	Restart *recovery.Position `json:"restart,omitempty"`
 }
 
-// KeptMark is a recovery point.
+// Point is a recovery point.
 type KeptMark struct {
 	Kind    string `json:"kind"`
-	Segment string `json:"segment"` // as MQ named it; empty: it named none
-	Entry   string `json:"entry"`   // the time of the oldest entry, as MQ gave it
-	Source  string `json:"source"`  // where to check it by hand
-	// Position is the mark's place in the line, from 0. Positions are
-	// comparable within one kept plan and nowhere else.
+	Segment string `json:"segment"` // as named by MQ; may be empty
+	Entry   string `json:"entry"`   // time of the oldest entry, as reported by MQ
+	Source  string `json:"source"`  // the message or command that reported it
+	// Position is an index into QueueManager.Segments. Positions from different plans
+	// cannot be compared.
 	Position int `json:"position"`
 }
 
-// ErrNotKept says that tasks can't be put away as a plan that is carried out
-// word for word.
-var ErrNotKept = errors.New("the plan can't be kept")
+// ErrInvalid means that the tasks cannot be saved as a plan.
+var ErrInvalid = errors.New("cannot save the plan")
 
-// KeepPlan makes a plan of what tasks would do. An error wraps ErrNotKept: a
-// task without a plugin's hash, an action that does not name its segment, a
-// name that the file could not give back as it is.
+// New returns a plan of the tasks. It returns an error wrapping [ErrInvalid] if the plan
+// could not be applied exactly: for example, if a task lacks its plugin's hash, an action
+// lacks its segment, or a name is not valid UTF-8.
 func KeepPlan(made time.Time, host string, tasks []KeptTask) (Kept, error) {
 	k := Kept{Schema: KeptSchema, Made: made.UTC().Round(0), Host: host, Tasks: slices.Clone(tasks)}
 	for _, t := range k.Tasks {
-		add(&k.Totals, t.Totals)
+		addTotals(&k.Totals, t.Totals)
 	}
-	if err := k.check(); err != nil {
-		return Kept{}, fmt.Errorf("%w: %w", ErrNotKept, err)
+	if err := k.validate(); err != nil {
+		return Kept{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	var err error
 	if k.ID, err = k.digest(); err != nil {
-		return Kept{}, fmt.Errorf("%w: %w", ErrNotKept, err)
+		return Kept{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	text, err := k.Text()
 	if err != nil {
-		return Kept{}, fmt.Errorf("%w: %w", ErrNotKept, err)
+		return Kept{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	// JSON replaces what is not UTF-8, and another name is another segment.
-	if read, err := parseKept(text); err != nil || !reflect.DeepEqual(read, k) {
-		return Kept{}, fmt.Errorf("%w: a name or a text in it is not UTF-8", ErrNotKept)
+	// JSON replaces invalid UTF-8, which would change the name of a segment.
+	if read, err := parse(text); err != nil || !reflect.DeepEqual(read, k) {
+		return Kept{}, fmt.Errorf("%w: it contains text that is not valid UTF-8", ErrInvalid)
 	}
 	return k, nil
 }
 
-// Find gives what the plan holds of a task on a target.
+// Find returns the plan's entry for a task on a target.
 func (k Kept) Find(policy, task, target string) (KeptTask, bool) {
 	for _, t := range k.Tasks {
 		if t.Policy == policy && t.Task == task && t.Target == target {

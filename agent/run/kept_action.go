@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// KeptAction is an action of a kept plan, with all that carrying it out takes.
+// Action is the saved form of a [plugins.Action].
 type KeptAction struct {
 	ID           string       `json:"id"`
 	QueueManager string       `json:"queue_manager"`
@@ -21,27 +21,27 @@ type KeptAction struct {
 	Fingerprint  string       `json:"fingerprint,omitempty"`
 	Store        string       `json:"store,omitempty"`
 	After        []string     `json:"after"`
-	Within       KeptSpan     `json:"within,omitzero"` // zero: the host's default
+	Within       KeptSpan     `json:"within,omitzero"` // timeout; zero means the default
 	Reason       string       `json:"reason"`
-	// Unsaved tells that the segment goes without ever having been saved.
+	// Unsaved is set if the segment is deleted without ever having been saved.
 	Unsaved bool `json:"unsaved,omitempty"`
 }
 
-// KeptCommand is a plugins.Command.
+// Command is the saved form of a [plugins.Command].
 type KeptCommand struct {
 	Language     mq.Language `json:"language"`
 	QueueManager string      `json:"queue_manager"`
 	Text         string      `json:"text"`
 }
 
-// KeptSegment is a recovery.SegmentID.
+// Segment is the saved form of a [recovery.SegmentID].
 type KeptSegment struct {
 	QueueManager string `json:"queue_manager"`
 	Library      string `json:"library,omitempty"`
 	Name         string `json:"name"`
 }
 
-// KeptSpan is a duration that a person can read: "2m0s".
+// Duration is a duration that is saved as text, such as "2m0s".
 type KeptSpan time.Duration
 
 // MarshalText writes the duration with its units.
@@ -57,7 +57,7 @@ func (s *KeptSpan) UnmarshalText(text []byte) error {
 	return nil
 }
 
-func keepAction(a plugins.Action, unsaved bool) KeptAction {
+func newAction(a plugins.Action, unsaved bool) KeptAction {
 	return KeptAction{
 		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: KeptCommand(a.Command),
 		Object: a.Object, Items: append([]string{}, a.Items...), Segment: KeptSegment(a.Segment),
@@ -66,8 +66,8 @@ func keepAction(a plugins.Action, unsaved bool) KeptAction {
 	}
 }
 
-// Action gives the action as it was planned.
-func (a KeptAction) Action() plugins.Action {
+// Planned returns the action as the plugin planned it.
+func (a KeptAction) Planned() plugins.Action {
 	return plugins.Action{
 		ID: a.ID, QueueManager: a.QueueManager, Kind: a.Kind, Command: plugins.Command(a.Command),
 		Object: a.Object, Items: append([]string(nil), a.Items...), Segment: recovery.SegmentID(a.Segment),
@@ -76,7 +76,6 @@ func (a KeptAction) Action() plugins.Action {
 	}
 }
 
-// touches tells whether the action is about one segment.
-func (a KeptAction) touches() bool {
+func (a KeptAction) hasSegment() bool {
 	return a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived || a.Kind == plugins.KindDelete
 }

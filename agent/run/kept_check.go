@@ -7,104 +7,104 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// check refuses a plan that could not be carried out word for word, or not be
-// held against what is there then.
-func (k Kept) check() error {
+// validate returns an error if the plan could not be applied exactly or compared with the
+// target's state.
+func (k Kept) validate() error {
 	switch {
 	case k.Made.IsZero():
-		return errors.New("it does not say when it was made")
+		return errors.New("the creation time is missing")
 	case len(k.Tasks) == 0:
-		return errors.New("it holds no task")
+		return errors.New("it has no tasks")
 	}
 	seen := make(map[[3]string]bool, len(k.Tasks))
 	for _, t := range k.Tasks {
 		key := [3]string{t.Policy, t.Task, t.Target}
 		if seen[key] {
-			return fmt.Errorf("%s stands twice in it", t)
+			return fmt.Errorf("%s is listed twice", t)
 		}
 		seen[key] = true
-		if err := t.check(); err != nil {
+		if err := t.validate(); err != nil {
 			return fmt.Errorf("%s: %w", t, err)
 		}
 	}
 	return nil
 }
 
-func (t KeptTask) check() error {
-	for what, value := range map[string]string{
+func (t KeptTask) validate() error {
+	for field, value := range map[string]string{
 		"target": t.Target, "platform": t.Platform, "policy": t.Policy, "policy's digest": t.PolicyDigest,
 		"task": t.Task, "plugin": t.Plugin.Name, "plugin's SHA-256": t.Plugin.SHA256,
 	} {
 		if value == "" {
-			return fmt.Errorf("the %s is not named", what)
+			return fmt.Errorf("the %s is missing", field)
 		}
 	}
 	managers := make(map[string]bool, len(t.Managers))
 	for _, m := range t.Managers {
 		if m.Name == "" || managers[m.Name] {
-			return fmt.Errorf("queue manager %q has no name or stands twice", m.Name)
+			return fmt.Errorf("queue manager name %q is empty or duplicated", m.Name)
 		}
 		managers[m.Name] = true
-		if err := m.check(); err != nil {
+		if err := m.validate(); err != nil {
 			return fmt.Errorf("queue manager %s: %w", m.Name, err)
 		}
 	}
-	return t.checkActions(managers)
+	return t.validateActions(managers)
 }
 
-// check refuses a line in which marks have no place, or more than one.
-func (m KeptManager) check() error {
-	for _, mark := range m.Marks {
-		if mark.Position >= len(m.Line) {
-			return fmt.Errorf("the %s point lies behind the newest segment", mark.Kind)
+// validate checks that each recovery point identifies exactly one segment.
+func (m KeptManager) validate() error {
+	for _, point := range m.Points {
+		if point.Position >= len(m.Segments) {
+			return fmt.Errorf("the %s point is beyond the newest segment", point.Kind)
 		}
 	}
-	named := make(map[string]bool, len(m.Line))
-	for _, name := range m.Line {
-		if name != "" && named[name] {
-			return fmt.Errorf("%s stands twice in its line", name)
+	listed := make(map[string]bool, len(m.Segments))
+	for _, name := range m.Segments {
+		if name != "" && listed[name] {
+			return fmt.Errorf("segment %s is listed twice", name)
 		}
-		named[name] = true
+		listed[name] = true
 	}
 	return nil
 }
 
-func (t KeptTask) checkActions(managers map[string]bool) error {
+func (t KeptTask) validateActions(managers map[string]bool) error {
 	ids := make(map[string]bool, len(t.Actions))
 	for _, a := range t.Actions {
 		if a.ID == "" || ids[a.ID] {
-			return fmt.Errorf("action %q has no ID or stands twice", a.ID)
+			return fmt.Errorf("action ID %q is empty or duplicated", a.ID)
 		}
 		ids[a.ID] = true
 	}
 	for _, a := range t.Actions {
-		for _, before := range a.After {
-			if !ids[before] {
-				return fmt.Errorf("action %s comes after %q, which is not in the plan", a.ID, before)
+		for _, dependency := range a.After {
+			if !ids[dependency] {
+				return fmt.Errorf("action %s depends on %q, which is not in the plan", a.ID, dependency)
 			}
 		}
-		if err := a.check(managers); err != nil {
+		if err := a.validate(managers); err != nil {
 			return fmt.Errorf("action %s: %w", a.ID, err)
 		}
 	}
 	return nil
 }
 
-func (a KeptAction) check(managers map[string]bool) error {
+func (a KeptAction) validate(managers map[string]bool) error {
 	switch a.Kind {
 	case plugins.KindCommand, plugins.KindAlert, plugins.KindCustom:
 		return nil
 	case plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete:
 	default:
-		return fmt.Errorf("its kind %q is not known", a.Kind)
+		return fmt.Errorf("unknown kind %q", a.Kind)
 	}
 	switch {
 	case a.Segment.Name == "":
-		return errors.New("it names no segment")
+		return errors.New("the segment name is missing")
 	case a.Fingerprint == "":
-		return fmt.Errorf("%s has no fingerprint by which it could be known again", a.Segment.Name)
+		return fmt.Errorf("%s has no fingerprint", a.Segment.Name)
 	case !managers[a.Segment.QueueManager]:
-		return fmt.Errorf("nothing is known of %s, the queue manager of %s", a.Segment.QueueManager, a.Segment.Name)
+		return fmt.Errorf("the plan has no state for %s, the queue manager of %s", a.Segment.QueueManager, a.Segment.Name)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func TestWriteKeptTakesNoName(t *testing.T) {
 			switch err := WriteKept(path, k); {
 			case err == nil:
 				wrote.Add(1)
-			case !errors.Is(err, ErrPlanExists):
+			case !errors.Is(err, ErrExists):
 				t.Error(err)
 			}
 		})
@@ -61,7 +61,7 @@ func TestFilesThatAreNoPlans(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(f.Truncate(maxKept+1), f.Close()); err != nil {
+	if err := errors.Join(f.Truncate(maxFileSize+1), f.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := ReadKept(large); !errors.Is(err, ErrNotAPlan) || !strings.Contains(err.Error(), "more than") {
@@ -97,7 +97,7 @@ func TestWriteKeptSurvivesACrashAnywhere(t *testing.T) {
 		for seed := range 9 {
 			d := crashtest.New()
 			d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
-			err := writeKept(crashing{d}, "friday.plan", k)
+			err := writeFile(crashing{d}, "friday.plan", k)
 			d.Fault(nil)
 			switch r := rand.New(rand.NewPCG(uint64(seed), 4)); seed % 3 {
 			case 0:
@@ -116,7 +116,7 @@ func TestWriteKeptSurvivesACrashAnywhere(t *testing.T) {
 			case missing != nil && err == nil:
 				t.Fatalf("stopped at operation %d: acknowledged and lost", stop)
 			case missing != nil:
-				if err := writeKept(crashing{d}, "friday.plan", k); err != nil {
+				if err := writeFile(crashing{d}, "friday.plan", k); err != nil {
 					t.Fatalf("stopped at operation %d, and again: %v", stop, err)
 				}
 			}
@@ -126,7 +126,7 @@ func TestWriteKeptSurvivesACrashAnywhere(t *testing.T) {
 }
 
 func FuzzReadKept(f *testing.F) {
-	k, err := KeepPlan(keptMade, "host1", []KeptTask{keepTask(keptJob(), journalPlugin, planOn(keptLog{from: 1, to: 5, restart: 4, media: 3}.inventory()))})
+	k, err := KeepPlan(keptMade, "host1", []KeptTask{savedTask(keptJob(), journalPlugin, planOn(keptLog{from: 1, to: 5, restart: 4, media: 3}.inventory()))})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func FuzzReadKept(f *testing.F) {
 	f.Add(text[:len(text)/2])
 	f.Add([]byte(`{"schema":"mqhk.plan/v1","id":"","made":"2026-05-28T02:00:00Z","tasks":null}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		read, err := parseKept(text)
+		read, err := parse(text)
 		if err != nil {
 			return
 		}
@@ -153,7 +153,7 @@ func FuzzReadKept(f *testing.F) {
 			t.Errorf("%q was read, which is written as %q: %v", text, again, err)
 		}
 		for _, task := range read.Tasks {
-			_ = read.Refuse(read.Made, task, Present{}) // whatever the plan says, it is weighed without a panic
+			_ = read.Check(read.Made, task, Present{}) // whatever the plan says, it is weighed without a panic
 		}
 	})
 }

@@ -89,7 +89,7 @@ func keptOn(tb interface {
 	Fatal(args ...any)
 }, l keptLog) Kept {
 	tb.Helper()
-	k, err := KeepPlan(keptMade, "host1", []KeptTask{keepTask(keptJob(), journalPlugin, planOn(l.inventory()))})
+	k, err := KeepPlan(keptMade, "host1", []KeptTask{savedTask(keptJob(), journalPlugin, planOn(l.inventory()))})
 	if err != nil {
 		tb.Fatal(err)
 	}

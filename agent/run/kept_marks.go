@@ -8,143 +8,141 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// wentBack says which mark is behind where it was when the plan was made, or
-// can't be compared with it; empty: none.
+// regression describes a recovery point that is older than in the plan or cannot be
+// compared with it, or returns "".
 //
-// recovery.WentBack compares the segments that each source named then and
-// names now, and passes over what is not there any more. That is right between
-// two looks of one run. Hours lie between a plan and its approval, so here
-// every kind of mark must be known again, and its oldest must provably not be
-// older.
-func (m KeptManager) wentBack(now recovery.Inventory) string {
+// recovery.WentBack ignores points whose segments no longer exist, which is right for two
+// snapshots of one run. Hours can pass before a plan is approved, so here every kind of
+// point must be known again and provably not be older.
+func (m KeptManager) regression(current recovery.Inventory) string {
 	if m.Restart != nil {
-		return restartWentBack(*m.Restart, now)
+		return RestartRegression(*m.Restart, current)
 	}
-	if why := recovery.WentBack(m.inventory(), now); why != "" {
+	if why := recovery.WentBack(m.inventory(), current); why != "" {
 		return why
 	}
-	line := writtenOf(now.Segments)
-	for _, was := range m.oldest() {
-		is, ok := oldestOf(line, now.Needs, was.Kind)
+	segments := writtenSegments(current.Segments)
+	for _, saved := range m.oldestPoints() {
+		fresh, ok := oldestOfKind(segments, current.Needs, saved.Kind)
 		switch {
 		case !ok:
-			return fmt.Sprintf("the %s point was %s and is not known now", was.Kind, markWords(was))
-		case is.earlier(was):
-			return fmt.Sprintf("the %s point was %s and is %s", was.Kind, markWords(was), markWords(is))
-		case !m.follows(was, line, is):
-			return fmt.Sprintf("the %s point was %s and is %s: nothing tells that it did not go back", was.Kind, markWords(was), markWords(is))
+			return fmt.Sprintf("the %s point was %s and is now unknown", saved.Kind, describePoint(saved))
+		case fresh.isBefore(saved):
+			return fmt.Sprintf("the %s point was %s and is now %s", saved.Kind, describePoint(saved), describePoint(fresh))
+		case !m.isAtOrAfter(saved, segments, fresh):
+			return fmt.Sprintf("the %s point was %s and is now %s: cannot verify that it has not moved backwards", saved.Kind, describePoint(saved), describePoint(fresh))
 		}
 	}
 	return ""
 }
 
-// inventory gives the marks as core/recovery knows them.
+// inventory returns the saved recovery points as an inventory.
 func (m KeptManager) inventory() recovery.Inventory {
 	inv := recovery.Inventory{QueueManager: m.Name, Incarnation: m.Incarnation}
-	for _, mark := range m.Marks {
-		inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.ParseNeedKind(mark.Kind), Name: mark.Segment, Entry: mark.Entry, Source: mark.Source})
+	for _, point := range m.Points {
+		inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.ParseNeedKind(point.Kind), Name: point.Segment, Entry: point.Entry, Source: point.Source})
 	}
 	return inv
 }
 
-// oldest gives the oldest mark of each kind.
-func (m KeptManager) oldest() []KeptMark {
+// oldestPoints returns the oldest recovery point of each kind.
+func (m KeptManager) oldestPoints() []KeptMark {
 	var list []KeptMark
-	at := make(map[string]int)
-	for _, mark := range m.Marks {
-		i, seen := at[mark.Kind]
+	indexByKind := make(map[string]int)
+	for _, point := range m.Points {
+		i, seen := indexByKind[point.Kind]
 		switch {
 		case !seen:
-			at[mark.Kind] = len(list)
-			list = append(list, mark)
-		case mark.Position < list[i].Position:
-			list[i] = mark
+			indexByKind[point.Kind] = len(list)
+			list = append(list, point)
+		case point.Position < list[i].Position:
+			list[i] = point
 		}
 	}
 	return list
 }
 
-// oldestOf gives the oldest mark of a kind in a fresh line, with its position
-// there.
-func oldestOf(line []recovery.Segment, needs []recovery.Need, kind string) (KeptMark, bool) {
+// oldestOfKind returns the oldest current recovery point of a kind, with its index in
+// segments.
+func oldestOfKind(segments []recovery.Segment, ranges []recovery.Need, kind string) (KeptMark, bool) {
 	var oldest KeptMark
 	found := false
-	for _, n := range needs {
+	for _, n := range ranges {
 		if n.Kind.String() != kind {
 			continue
 		}
-		if at := placeOf(line, n); !found || at < oldest.Position {
+		if at := segmentIndex(segments, n); !found || at < oldest.Position {
 			oldest, found = KeptMark{kind, n.Name, n.Entry, n.Source, at}, true
 		}
 	}
 	return oldest, found
 }
 
-// earlier tells whether a mark lies before another in the same segment, by the
-// times that one source gave. A clock that went back in between passes for
-// that: such a plan is made again.
-func (m KeptMark) earlier(than KeptMark) bool {
+// isBefore reports whether m precedes other within one segment, according to the times
+// from the same source. A clock that was set back looks the same; the plan must then be
+// made again.
+func (m KeptMark) isBefore(other KeptMark) bool {
 	source, _, _ := strings.Cut(m.Source, " ")
-	other, _, _ := strings.Cut(than.Source, " ")
-	now, errNow := mq.ParseStamp(m.Entry)
-	then, errThen := mq.ParseStamp(than.Entry)
-	return m.Segment == than.Segment && source == other && errNow == nil && errThen == nil &&
-		!now.IsZero() && now.Second().Before(then.Second().Time)
+	otherSource, _, _ := strings.Cut(other.Source, " ")
+	at, err := mq.ParseStamp(m.Entry)
+	otherAt, otherErr := mq.ParseStamp(other.Entry)
+	return m.Segment == other.Segment && source == otherSource && err == nil && otherErr == nil &&
+		!at.IsZero() && at.Second().Before(otherAt.Second().Time)
 }
 
-// follows tells whether a fresh mark lies in the segment of a kept one or in a
+// isAtOrAfter reports whether a fresh recovery point is in the saved point's segment or a
 // newer one.
 //
-// The order is that of the fresh line where the kept mark's segment is still
-// in it. Where that is gone, which is as it should be once nothing needs it,
-// it is the order of the kept line. A segment that was not in that line, and
-// comes behind one that was, is newer than all of them.
-func (m KeptManager) follows(was KeptMark, line []recovery.Segment, is KeptMark) bool {
-	if is.Position < 0 || was.Position < 0 {
+// If the saved point's segment still exists, the current order decides. If it has been
+// deleted, which is normal once it is no longer required, the saved order decides. A
+// segment that is not in the saved list and follows one that is must be newer than all of
+// them.
+func (m KeptManager) isAtOrAfter(saved KeptMark, segments []recovery.Segment, fresh KeptMark) bool {
+	if fresh.Position < 0 || saved.Position < 0 {
 		return false
 	}
-	place := make(map[string]int, len(line)) // twice: -1, so that it decides nothing
-	for i, s := range line {
-		name := lineName(s.ID)
-		if _, twice := place[name]; twice || name == "" {
-			place[name] = -1
+	index := make(map[string]int, len(segments)) // -1 for a duplicate name, which proves nothing
+	for i, s := range segments {
+		name := segmentName(s.ID)
+		if _, twice := index[name]; twice || name == "" {
+			index[name] = -1
 			continue
 		}
-		place[name] = i
+		index[name] = i
 	}
-	if at, there := place[m.nameAt(was.Position)]; there && at >= 0 {
-		return is.Position >= at
+	if at, ok := index[m.nameAt(saved.Position)]; ok && at >= 0 {
+		return fresh.Position >= at
 	}
-	now := lineName(line[is.Position].ID)
-	if place[now] < 0 {
+	freshName := segmentName(segments[fresh.Position].ID)
+	if index[freshName] < 0 {
 		return false
 	}
-	behind := false // a segment of the kept line comes before the fresh mark
-	for i, name := range m.Line {
-		if name == now {
-			return i > was.Position
+	followsSaved := false // a saved segment precedes the fresh point
+	for i, name := range m.Segments {
+		if name == freshName {
+			return i > saved.Position
 		}
-		if at, there := place[name]; there && at >= 0 && at < is.Position {
-			behind = true
+		if at, ok := index[name]; ok && at >= 0 && at < fresh.Position {
+			followsSaved = true
 		}
 	}
-	return behind
+	return followsSaved
 }
 
-// nameAt gives the segment at a place in the line; empty: it has no name.
+// nameAt returns the name of the segment at a position, or "".
 func (m KeptManager) nameAt(position int) string {
-	if position < 0 || position >= len(m.Line) {
+	if position < 0 || position >= len(m.Segments) {
 		return ""
 	}
-	return m.Line[position]
+	return m.Segments[position]
 }
 
-func markWords(m KeptMark) string {
+func describePoint(m KeptMark) string {
 	switch {
 	case m.Segment == "" && m.Entry == "":
-		return "before everything that is known"
+		return "before all known segments"
 	case m.Segment == "":
-		return "in no segment that is named, at " + m.Entry
+		return "in an unnamed segment at " + m.Entry
 	case m.Entry == "":
 		return "in " + m.Segment
 	}

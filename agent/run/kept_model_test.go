@@ -87,13 +87,13 @@ func (l later) reasons(before keptLog, deletes []int) []PlanReason {
 		}
 	}
 	on := func(n int) bool { return l.lacks != "orders" && n >= l.log.from && n <= l.log.to }
-	add(PlanTooOld, l.after > 24*time.Hour || l.after < -time.Minute)
+	add(TooOld, l.after > 24*time.Hour || l.after < -time.Minute)
 	add(TargetUnknown, l.lacks == "orders")
 	add(PolicyDiffers, l.other == "policy")
 	add(PluginDiffers, l.other == "plugin")
 	add(IncarnationChanged, l.other == "journal")
-	add(MarkWentBack, l.lacks == "restart" || l.lacks == "media" || l.back(before, before.restart, l.log.restart) || l.back(before, before.media, l.log.media))
-	add(SegmentVanished, slices.ContainsFunc(deletes, func(n int) bool { return !on(n) }))
+	add(PointRegressed, l.lacks == "restart" || l.lacks == "media" || l.back(before, before.restart, l.log.restart) || l.back(before, before.media, l.log.media))
+	add(SegmentMissing, slices.ContainsFunc(deletes, func(n int) bool { return !on(n) }))
 	add(SegmentChanged, slices.ContainsFunc(deletes, func(n int) bool {
 		// The attached one of then may be detached now, and the other way
 		// round: another fingerprint.
@@ -131,7 +131,7 @@ func TestKeptModel(t *testing.T) {
 			}
 		}
 		now := drawLater(t, before)
-		err := k.Refuse(keptMade.Add(now.after), k.Tasks[0], now.present(k))
+		err := k.Check(keptMade.Add(now.after), k.Tasks[0], now.present(k))
 		want := now.reasons(before, deletes)
 		var refused *PlanRefused
 		switch {

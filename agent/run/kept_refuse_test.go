@@ -24,14 +24,14 @@ func TestKeptIsAccepted(t *testing.T) {
 		"new receivers, marks in them":          {from: 1, to: 14, restart: 14, media: 13},
 		"the media mark passed the restart one": {from: 1, to: 14, restart: 8, media: 12},
 	} {
-		if err := k.Refuse(keptMade.Add(time.Hour), k.Tasks[0], presentOn(k, log.inventory())); err != nil {
+		if err := k.Check(keptMade.Add(time.Hour), k.Tasks[0], presentOn(k, log.inventory())); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	for name, now := range map[string]time.Time{
 		"at once": keptMade, "after 24 hours": keptMade.Add(24 * time.Hour), "a clock a minute behind": keptMade.Add(-time.Minute),
 	} {
-		if err := k.Refuse(now, k.Tasks[0], presentOn(k, planned.inventory())); err != nil {
+		if err := k.Check(now, k.Tasks[0], presentOn(k, planned.inventory())); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -59,7 +59,7 @@ func TestKeptIsAcceptedInDetail(t *testing.T) {
 	} {
 		inv := planned.inventory()
 		change(&inv)
-		if err := k.Refuse(keptMade, k.Tasks[0], presentOn(k, inv)); err != nil {
+		if err := k.Check(keptMade, k.Tasks[0], presentOn(k, inv)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -91,8 +91,8 @@ func TestKeptIsRefused(t *testing.T) {
 		reason  PlanReason
 		says    string
 	}{
-		{"more than a day", 24*time.Hour + 1, now(planned, nil), PlanTooOld, "24h0m0s"},
-		{"a clock behind", -time.Minute - 1, now(planned, nil), PlanTooOld, "clock shows 2026-05-28T01:58:59Z"},
+		{"more than a day", 24*time.Hour + 1, now(planned, nil), TooOld, "24h0m0s"},
+		{"a clock behind", -time.Minute - 1, now(planned, nil), TooOld, "clock shows 2026-05-28T01:58:59Z"},
 		{"no inventory", 0, presentOn(k), TargetUnknown, "ORDERS"},
 		{"two inventories", 0, presentOn(k, planned.inventory(), planned.inventory()), TargetUnknown, "ORDERS"},
 		{"another policy", 0, other(func(p *Present) { p.PolicyDigest = "0" }), PolicyDiffers, "has 0 now"},
@@ -101,23 +101,23 @@ func TestKeptIsRefused(t *testing.T) {
 		{"another file", 0, other(func(p *Present) { p.Plugin.SHA256 = "5f1f" }), PluginDiffers, "SHA-256 5f1f"},
 		{"another journal", 0, now(planned, func(inv *recovery.Inventory) { inv.Incarnation = "QMORDERS/AMQBJRN" }), IncarnationChanged, "AMQBJRN"},
 		{"no journal", 0, now(planned, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is ""`},
-		{"the restart mark went back", 0, now(keptLog{from: 1, to: 9, restart: 7, media: 5}, nil), MarkWentBack, "restart point went back from AMQA000008"},
-		{"the media mark went back", 0, now(keptLog{from: 1, to: 9, restart: 8, media: 4}, nil), MarkWentBack, "media point"},
-		{"back within its receiver", 0, now(planned, func(inv *recovery.Inventory) { inv.Needs[1].Entry = keptEntry(4, 59) }), MarkWentBack, "media point"},
-		{"back, by another source", 0, now(keptLog{from: 1, to: 9, restart: 7, media: 5}, func(inv *recovery.Inventory) { inv.Needs[0].Source = "RECLOG" }), MarkWentBack, "nothing tells"},
-		{"a mark is gone", 0, now(planned, func(inv *recovery.Inventory) { inv.Needs = inv.Needs[:1] }), MarkWentBack, "not known now"},
-		{"nothing is known", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments, inv.Needs = nil, nil }), MarkWentBack, "not known now"},
-		{"before everything", 0, now(planned, func(inv *recovery.Inventory) { inv.Needs[1].Name, inv.Needs[1].From = "", 0 }), MarkWentBack, "in no segment that is named"},
-		{"another line altogether", 0, now(keptLog{from: 50, to: 60, restart: 58, media: 55}, nil), MarkWentBack, "nothing tells"},
-		{"one vanished", 0, now(keptLog{from: 2, to: 9, restart: 8, media: 5}, nil), SegmentVanished, "AMQA000001 is not on the system"},
-		{"one is absent", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentVanished, "AMQA000004"},
+		{"the restart mark went back", 0, now(keptLog{from: 1, to: 9, restart: 7, media: 5}, nil), PointRegressed, "restart point went back from AMQA000008"},
+		{"the media mark went back", 0, now(keptLog{from: 1, to: 9, restart: 8, media: 4}, nil), PointRegressed, "media point"},
+		{"back within its receiver", 0, now(planned, func(inv *recovery.Inventory) { inv.Needs[1].Entry = keptEntry(4, 59) }), PointRegressed, "media point"},
+		{"back, by another source", 0, now(keptLog{from: 1, to: 9, restart: 7, media: 5}, func(inv *recovery.Inventory) { inv.Needs[0].Source = "RECLOG" }), PointRegressed, "nothing tells"},
+		{"a mark is gone", 0, now(planned, func(inv *recovery.Inventory) { inv.Needs = inv.Needs[:1] }), PointRegressed, "not known now"},
+		{"nothing is known", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments, inv.Needs = nil, nil }), PointRegressed, "not known now"},
+		{"before everything", 0, now(planned, func(inv *recovery.Inventory) { inv.Needs[1].Name, inv.Needs[1].From = "", 0 }), PointRegressed, "in no segment that is named"},
+		{"another line altogether", 0, now(keptLog{from: 50, to: 60, restart: 58, media: 55}, nil), PointRegressed, "nothing tells"},
+		{"one vanished", 0, now(keptLog{from: 2, to: 9, restart: 8, media: 5}, nil), SegmentMissing, "AMQA000001 is not on the system"},
+		{"one is absent", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentMissing, "AMQA000004"},
 		{"another of its name", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "attached later" }), SegmentChanged, "attached later"},
 		{"without a fingerprint", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "" }), SegmentChanged, `is ""`},
-		{"in another library", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments[3].ID.Library = "OTHER" }), SegmentVanished, "QMORDERS/AMQA000004"},
-		{"twice in the list", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments[2] = inv.Segments[3]; inv.Segments[0] = inv.Segments[3] }), SegmentVanished, "AMQA000001"},
+		{"in another library", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments[3].ID.Library = "OTHER" }), SegmentMissing, "QMORDERS/AMQA000004"},
+		{"twice in the list", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments[2] = inv.Segments[3]; inv.Segments[0] = inv.Segments[3] }), SegmentMissing, "AMQA000001"},
 		{"listed twice", 0, now(planned, func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, inv.Segments[3]) }), SegmentChanged, "stands twice"},
 	} {
-		err := k.Refuse(keptMade.Add(test.after), k.Tasks[0], test.present)
+		err := k.Check(keptMade.Add(test.after), k.Tasks[0], test.present)
 		var refused *PlanRefused
 		if !errors.As(err, &refused) || !errors.Is(err, test.reason) || refused.Task != "conservative/receivers on ORDERS" || !strings.Contains(err.Error(), test.says) {
 			t.Errorf("%s: %v, want %s with %q", test.name, err, test.reason, test.says)
@@ -125,7 +125,7 @@ func TestKeptIsRefused(t *testing.T) {
 	}
 	foreign := k.Tasks[0]
 	foreign.Target = "PAYROLL"
-	if err := k.Refuse(keptMade, foreign, now(planned, nil)); !errors.Is(err, TargetUnknown) {
+	if err := k.Check(keptMade, foreign, now(planned, nil)); !errors.Is(err, TargetUnknown) {
 		t.Errorf("a task that is not in the plan: %v", err)
 	}
 }
@@ -148,7 +148,7 @@ func TestMarkOfAReceiverThatIsGone(t *testing.T) {
 		"to one before it":           {keptLog{from: 6, to: 9, restart: 8, media: 2}, false},
 		"where nothing is as it was": {keptLog{from: 20, to: 29, restart: 28, media: 25}, false},
 	} {
-		if err := k.Refuse(keptMade, k.Tasks[0], presentOn(k, test.log.inventory())); (err == nil) != test.ok || err != nil && !errors.Is(err, MarkWentBack) {
+		if err := k.Check(keptMade, k.Tasks[0], presentOn(k, test.log.inventory())); (err == nil) != test.ok || err != nil && !errors.Is(err, PointRegressed) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -163,14 +163,14 @@ func TestMarkWithoutAName(t *testing.T) {
 		return inv
 	}
 	l := keptLog{from: 6, to: 9, restart: 8, media: 5}
-	k, err := KeepPlan(keptMade, "host1", []KeptTask{keepTask(keptJob(), journalPlugin, planOn(unnamed(l)))})
+	k, err := KeepPlan(keptMade, "host1", []KeptTask{savedTask(keptJob(), journalPlugin, planOn(unnamed(l)))})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := k.Refuse(keptMade, k.Tasks[0], presentOn(k, keptLog{from: 6, to: 9, restart: 8, media: 7}.inventory())); err != nil {
+	if err := k.Check(keptMade, k.Tasks[0], presentOn(k, keptLog{from: 6, to: 9, restart: 8, media: 7}.inventory())); err != nil {
 		t.Errorf("forward to a named one: %v", err)
 	}
-	if err := k.Refuse(keptMade, k.Tasks[0], presentOn(k, unnamed(l))); !errors.Is(err, MarkWentBack) {
+	if err := k.Check(keptMade, k.Tasks[0], presentOn(k, unnamed(l))); !errors.Is(err, PointRegressed) {
 		t.Errorf("a hole and a hole: %v", err)
 	}
 }

@@ -12,61 +12,62 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// keepTask writes down what a plugin planned for a job, and on what.
-func keepTask(j job, by record.Plugin, plan plugins.Plan) KeptTask {
+// savedTask returns the saved form of a job's plan.
+func savedTask(j job, plugin record.Plugin, plan plugins.Plan) KeptTask {
 	t := KeptTask{
 		Target: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
-		Plugin: by, Strategy: j.task.Strategy.String(), Promise: promise(promisedOn(j)),
+		Plugin: plugin, Strategy: j.task.Strategy.String(), Promise: guaranteeRecord(effectiveStrategy(j)),
 		Findings: append(append([]finding.Finding{}, plan.Findings...), plan.Decision.Findings...),
 		Managers: []KeptManager{}, Actions: []KeptAction{},
 	}
 	for _, manager := range plan.Decision.Managers {
-		m := keepManager(manager.Inventory)
+		m := NewQueueManager(manager.Inventory)
 		if j.info().StablePositions {
-			restart := restartPosition(manager.Inventory)
+			restart := RestartPosition(manager.Inventory)
 			m.Restart = &restart
 		}
 		t.Managers = append(t.Managers, m)
 		for i, s := range manager.Inventory.Segments {
-			count(&t.Totals, s, manager.Verdicts[i])
+			countSegment(&t.Totals, s, manager.Verdicts[i])
 		}
 	}
 	unsaved := unsavedSegments(plan)
 	for _, a := range plan.Actions {
-		t.Actions = append(t.Actions, keepAction(a, a.Kind == plugins.KindDelete && unsaved[a.Segment]))
+		t.Actions = append(t.Actions, newAction(a, a.Kind == plugins.KindDelete && unsaved[a.Segment]))
 	}
 	return t
 }
 
-// keepManager writes down the marks of an inventory, and the segments from the
-// oldest of them on.
-func keepManager(inv recovery.Inventory) KeptManager {
-	m := KeptManager{Name: inv.QueueManager, Incarnation: inv.Incarnation, Marks: []KeptMark{}, Line: []string{}}
+// NewQueueManager returns the recovery points of an inventory and the segments from the
+// oldest point onwards.
+func NewQueueManager(inv recovery.Inventory) KeptManager {
+	m := KeptManager{Name: inv.QueueManager, Incarnation: inv.Incarnation, Points: []KeptMark{}, Segments: []string{}}
 	if !inv.Observed.IsZero() {
 		m.Observed = inv.Observed.Format(time.RFC3339)
 	}
-	written := writtenOf(inv.Segments)
+	written := writtenSegments(inv.Segments)
 	oldest := len(written)
 	for _, n := range inv.Needs {
-		if isMark(n.Kind) {
-			at := placeOf(written, n)
+		if isRecoveryPoint(n.Kind) {
+			at := segmentIndex(written, n)
 			oldest = min(oldest, max(at, 0))
-			m.Marks = append(m.Marks, KeptMark{n.Kind.String(), n.Name, n.Entry, n.Source, at})
+			m.Points = append(m.Points, KeptMark{n.Kind.String(), n.Name, n.Entry, n.Source, at})
 		}
 	}
-	for i := range m.Marks {
-		m.Marks[i].Position -= oldest
+	for i := range m.Points {
+		m.Points[i].Position -= oldest
 	}
 	for _, s := range written[oldest:] {
-		m.Line = append(m.Line, lineName(s.ID))
+		m.Segments = append(m.Segments, segmentName(s.ID))
 	}
 	return m
 }
 
-// isMark tells whether a need is a recovery point of the queue manager itself.
-// Holds, notes and units of work come and go; these only move forward.
-func isMark(k recovery.NeedKind) bool {
+// isRecoveryPoint reports whether a kind of range begins at one of the queue manager's
+// own recovery points. These only move forward, whereas holds, notes and units of work
+// come and go.
+func isRecoveryPoint(k recovery.NeedKind) bool {
 	switch k {
 	case recovery.Restart, recovery.Media, recovery.Published, recovery.PageSet, recovery.Structure:
 		return true
@@ -75,18 +76,18 @@ func isMark(k recovery.NeedKind) bool {
 	}
 }
 
-// writtenOf leaves out the segments that hold no entries: they stand behind
-// the newest, in no order.
-func writtenOf(segments []recovery.Segment) []recovery.Segment {
+// writtenSegments omits empty segments, which follow the newest one in no particular
+// order.
+func writtenSegments(segments []recovery.Segment) []recovery.Segment {
 	return slices.DeleteFunc(slices.Clone(segments), func(s recovery.Segment) bool {
 		return s.State == recovery.Empty || s.State == recovery.Reuse
 	})
 }
 
-// placeOf gives the index of the segment that a need names. Its range may
-// begin in an older one, after a tie; where it names none, that one counts. -1
-// when it lies before all of them.
-func placeOf(segments []recovery.Segment, n recovery.Need) int {
+// segmentIndex returns the index of the segment that a range names. After a tie the range
+// may begin in an older segment, which is used if the range names none. It returns -1 if
+// the range begins before all segments.
+func segmentIndex(segments []recovery.Segment, n recovery.Need) int {
 	from := sort.Search(len(segments), func(i int) bool { return segments[i].From > n.From }) - 1
 	if n.Name != "" {
 		for i := max(from, 0); i < len(segments); i++ {
@@ -98,7 +99,7 @@ func placeOf(segments []recovery.Segment, n recovery.Need) int {
 	return from
 }
 
-func lineName(id recovery.SegmentID) string {
+func segmentName(id recovery.SegmentID) string {
 	if id.Name == "" {
 		return ""
 	}

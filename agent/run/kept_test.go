@@ -30,7 +30,7 @@ func TestKeptText(t *testing.T) {
 		Command: plugins.Command{Language: "CL", QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
 	}}, plan.Actions...)
 	plan.Actions[1].After = []string{"change"}
-	k, err := KeepPlan(keptMade, "host1", []KeptTask{keepTask(keptJob(), journalPlugin, plan)})
+	k, err := KeepPlan(keptMade, "host1", []KeptTask{savedTask(keptJob(), journalPlugin, plan)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestKeptActionIsWhole(t *testing.T) {
 	var a plugins.Action
 	fill(t, reflect.ValueOf(&a).Elem())
 	a.Kind = plugins.KindDelete
-	if diff := cmp.Diff(a, keepAction(a, true).Action()); diff != "" {
+	if diff := cmp.Diff(a, newAction(a, true).Planned()); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -117,13 +117,13 @@ func TestKeepPlanRefuses(t *testing.T) {
 		"has no fingerprint":                 func(k *KeptTask) { k.Actions[0].Fingerprint = "" },
 		"nothing is known of PAYROLL":        func(k *KeptTask) { k.Actions[0].Segment.QueueManager = "PAYROLL" },
 		"has no name or stands twice":        func(k *KeptTask) { k.Managers = append(k.Managers, k.Managers[0]) },
-		"lies behind the newest segment":     func(k *KeptTask) { k.Managers[0].Marks[0].Position = 5 },
-		"AMQA000005 stands twice":            func(k *KeptTask) { k.Managers[0].Line[1] = k.Managers[0].Line[0] },
+		"lies behind the newest segment":     func(k *KeptTask) { k.Managers[0].Points[0].Position = 5 },
+		"AMQA000005 stands twice":            func(k *KeptTask) { k.Managers[0].Segments[1] = k.Managers[0].Segments[0] },
 		"a name or a text in it is not UTF-": func(k *KeptTask) { k.Actions[0].Segment.Name = "AMQA\xff" },
 	} {
 		task := good()
 		change(&task)
-		if _, err := KeepPlan(keptMade, "host1", []KeptTask{task}); !errors.Is(err, ErrNotKept) || !strings.Contains(err.Error(), says) {
+		if _, err := KeepPlan(keptMade, "host1", []KeptTask{task}); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v, want %q", err, says)
 		}
 	}
@@ -132,7 +132,7 @@ func TestKeepPlanRefuses(t *testing.T) {
 		"it holds no task":   second(KeepPlan(keptMade, "host1", nil)),
 		"when it was made":   second(KeepPlan(time.Time{}, "host1", []KeptTask{good()})),
 	} {
-		if !errors.Is(err, ErrNotKept) || !strings.Contains(err.Error(), says) {
+		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v, want %q", err, says)
 		}
 	}
@@ -157,21 +157,21 @@ func TestEditedPlan(t *testing.T) {
 	}{
 		"as it is":            {text, nil},
 		"other white space":   {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n\t")), nil},
-		"another segment":     {edit(`"name": "AMQA000001"`, `"name": "AMQA000008"`), ErrPlanEdited},
-		"another digest":      {edit(`"id": "`, `"id": "0`), ErrPlanEdited},
-		"an action less":      {edit(`"delete-AMQA000001"`, `"delete-AMQA000009"`), ErrPlanEdited},
-		"a name given twice":  {edit(`"host": "host1"`, `"host": "host2", "host": "host1"`), ErrPlanEdited},
-		"a name in capitals":  {edit(`"host"`, `"HOST"`), ErrPlanEdited},
+		"another segment":     {edit(`"name": "AMQA000001"`, `"name": "AMQA000008"`), ErrModified},
+		"another digest":      {edit(`"id": "`, `"id": "0`), ErrModified},
+		"an action less":      {edit(`"delete-AMQA000001"`, `"delete-AMQA000009"`), ErrModified},
+		"a name given twice":  {edit(`"host": "host1"`, `"host": "host2", "host": "host1"`), ErrModified},
+		"a name in capitals":  {edit(`"host"`, `"HOST"`), ErrModified},
 		"a field more":        {edit(`"host": "host1"`, `"host": "host1", "force": true`), ErrNotAPlan},
 		"something behind it": {append(bytes.Clone(text), "{}"...), ErrNotAPlan},
 		"cut":                 {text[:len(text)-3], ErrNotAPlan},
 		"empty":               {nil, ErrNotAPlan},
 		"no plan":             {[]byte(`{"schema": ""}`), ErrNotAPlan},
 		"a list":              {[]byte(`[]`), ErrNotAPlan},
-		"a later version":     {edit("mqhk.plan/v1", "mqhk.plan/v2"), ErrPlanVersion},
-		"a report":            {[]byte(`{"schema": "mqhk.report/v1"}`), ErrPlanVersion},
+		"a later version":     {edit("mqhk.plan/v1", "mqhk.plan/v2"), ErrVersion},
+		"a report":            {[]byte(`{"schema": "mqhk.report/v1"}`), ErrVersion},
 	} {
-		if _, err := parseKept(test.text); !errors.Is(err, test.want) {
+		if _, err := parse(test.text); !errors.Is(err, test.want) {
 			t.Errorf("%s: %v, want %v", name, err, test.want)
 		}
 	}

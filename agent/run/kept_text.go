@@ -9,28 +9,28 @@ import (
 	"fmt"
 )
 
-// What can be wrong with the text of a kept plan.
+// Errors from reading a plan.
 var (
-	ErrNotAPlan    = errors.New("it is not a kept plan")
-	ErrPlanVersion = errors.New("it is a kept plan of another version of mqhk; plan again")
-	ErrPlanEdited  = errors.New("it was changed after it was made; plan again")
+	ErrNotAPlan = errors.New("not a saved plan")
+	ErrVersion  = errors.New("the plan was saved by another version of mqhk; make a new plan")
+	ErrModified = errors.New("the plan was modified after it was saved; make a new plan")
 )
 
-// maxKept bounds the file of a kept plan, in bytes: some 200,000 deletes.
-const maxKept = 128 << 20
+// maxFileSize is the size limit of a plan in bytes, about 200,000 deletes.
+const maxFileSize = 128 << 20
 
-// canonical is the plan as its digest is made of it: JSON without white space.
+// canonical returns the JSON, without white space, from which the ID is computed.
 func (k Kept) canonical() ([]byte, error) {
 	var text bytes.Buffer
 	w := json.NewEncoder(&text)
-	w.SetEscapeHTML(false) // a person reads it
+	w.SetEscapeHTML(false) // for readability
 	if err := w.Encode(k); err != nil {
 		return nil, err
 	}
 	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), nil
 }
 
-// digest gives the plan's ID.
+// digest computes the plan's ID.
 func (k Kept) digest() (string, error) {
 	k.ID = ""
 	text, err := k.canonical()
@@ -41,7 +41,7 @@ func (k Kept) digest() (string, error) {
 	return hex.EncodeToString(sum[:]), nil
 }
 
-// Text gives the plan as it stands in its file, and as the ledger keeps it.
+// Text returns the plan as it is stored in its file and in the ledger.
 func (k Kept) Text() ([]byte, error) {
 	canonical, err := k.canonical()
 	if err != nil {
@@ -52,15 +52,15 @@ func (k Kept) Text() ([]byte, error) {
 		return nil, err
 	}
 	text.WriteByte('\n')
-	if text.Len() > maxKept {
-		return nil, fmt.Errorf("it has %d bytes, more than %d", text.Len(), maxKept)
+	if text.Len() > maxFileSize {
+		return nil, fmt.Errorf("the plan has %d bytes, more than the limit of %d", text.Len(), maxFileSize)
 	}
 	return text.Bytes(), nil
 }
 
-// parseKept reads a plan. What was edited, beyond white space, is refused:
-// also what Go's decoder would pass over, such as a name given twice.
-func parseKept(text []byte) (Kept, error) {
+// parse decodes a plan. It rejects any modification other than white space, including
+// those that the JSON decoder ignores, such as a duplicate key.
+func parse(text []byte) (Kept, error) {
 	var version struct {
 		Schema string `json:"schema"`
 	}
@@ -68,9 +68,9 @@ func parseKept(text []byte) (Kept, error) {
 	case err != nil:
 		return Kept{}, fmt.Errorf("%w: %w", ErrNotAPlan, err)
 	case version.Schema == "":
-		return Kept{}, fmt.Errorf("%w: it names no schema", ErrNotAPlan)
+		return Kept{}, fmt.Errorf("%w: the schema is missing", ErrNotAPlan)
 	case version.Schema != KeptSchema:
-		return Kept{}, fmt.Errorf("%w: its schema is %q, this mqhk reads %q", ErrPlanVersion, version.Schema, KeptSchema)
+		return Kept{}, fmt.Errorf("%w: its schema is %q, this mqhk reads %q", ErrVersion, version.Schema, KeptSchema)
 	}
 	var k Kept
 	r := json.NewDecoder(bytes.NewReader(text))
@@ -82,14 +82,14 @@ func parseKept(text []byte) (Kept, error) {
 	if err := json.Compact(&compact, text); err != nil {
 		return Kept{}, fmt.Errorf("%w: %w", ErrNotAPlan, err)
 	}
-	again, err := k.canonical()
+	reencoded, err := k.canonical()
 	if err != nil {
 		return Kept{}, fmt.Errorf("%w: %w", ErrNotAPlan, err)
 	}
-	if id, err := k.digest(); err != nil || id != k.ID || !bytes.Equal(again, compact.Bytes()) {
-		return Kept{}, ErrPlanEdited
+	if id, err := k.digest(); err != nil || id != k.ID || !bytes.Equal(reencoded, compact.Bytes()) {
+		return Kept{}, ErrModified
 	}
-	if err := k.check(); err != nil {
+	if err := k.validate(); err != nil {
 		return Kept{}, fmt.Errorf("%w: %w", ErrNotAPlan, err)
 	}
 	return k, nil

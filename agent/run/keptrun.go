@@ -14,71 +14,70 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// ErrNothingToKeep says that a plan has no action, or none that may be done.
-var ErrNothingToKeep = errors.New("the plan holds nothing that would be done")
+// ErrNothingToSave means that a plan has no action that may be performed.
+var ErrNothingToKeep = /*rename:ErrNothingToKeep:ErrNothingToSave*/ errors.New("the plan has no actions to perform")
 
-// PlanToKeep plans as [Plan] does, and gives the plan as it can be put away and
-// carried out later. Tasks that plan nothing, or of which nothing may be done,
-// are not in it; without any it is ErrNothingToKeep.
-func PlanToKeep(ctx context.Context, order Order) (record.Record, Kept, error) {
-	r := newPlanner(order)
-	r.keeps = true
-	defer r.stop()
-	record, err := r.plan(ctx)
+// PlanToSave is like [Plan], and also returns the plan in a form that can be saved and
+// applied later. Tasks that are blocked or have no actions are omitted; if none remain,
+// the error is [ErrNothingToSave].
+func PlanToKeep /*rename:PlanToKeep:PlanToSave*/ (ctx context.Context, opts Order) (record.Record, Kept, error) {
+	r := newRunner(opts)
+	r.isSaving = true
+	defer r.stopPlugins()
+	rec, err := r.plan(ctx)
 	if err != nil {
-		return record, Kept{}, err
+		return rec, Kept{}, err
 	}
-	if len(r.toKeep) == 0 {
-		return record, Kept{}, ErrNothingToKeep
+	if len(r.toSave) == 0 {
+		return rec, Kept{}, ErrNothingToKeep
 	}
-	slices.SortFunc(r.toKeep, func(a, b KeptTask) int { return strings.Compare(a.String(), b.String()) })
-	kept, err := KeepPlan(order.Now(), order.Host, r.toKeep)
-	return record, kept, err
+	slices.SortFunc(r.toSave, func(a, b KeptTask) int { return strings.Compare(a.String(), b.String()) })
+	saved, err := KeepPlan(opts.Now(), opts.Host, r.toSave)
+	return rec, saved, err
 }
 
-// keep notes a plan that is to be put away.
-func (r *planner) keep(j job, by record.Plugin, p jobPlan) {
-	if !r.keeps || p.blocked || len(p.plan.Actions) == 0 {
+// addToSavedPlan adds a job's plan to the plan being saved, if there is one.
+func (r *runner) addToSavedPlan(j job, plugin record.Plugin, p jobPlan) {
+	if !r.isSaving || p.blocked || len(p.plan.Actions) == 0 {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.toKeep = append(r.toKeep, keepTask(j, by, p.plan))
+	r.toSave = append(r.toSave, savedTask(j, plugin, p.plan))
 }
 
-// useKept gives each job what the order's kept plan holds of it, and leaves
-// out the jobs of which it holds nothing: it does its own actions and no
-// others.
-func (r *planner) useKept(jobs []job) ([]job, error) {
+// selectSavedJobs returns only the jobs in the saved plan, if there is one, each with its
+// saved task.
+func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
 	if r.Kept == nil {
 		return jobs, nil
 	}
-	var mine []job
+	var selected []job
 	for _, t := range r.Kept.Tasks {
 		i := slices.IndexFunc(jobs, func(j job) bool {
 			return j.policy.Name == t.Policy && j.task.Name == t.Task && j.target.Name == t.Target && string(j.target.Platform) == t.Platform
 		})
 		if i < 0 {
-			return nil, &PlanRefused{TargetUnknown, t.String(), "there is no such task on such a target now"}
+			return nil, &PlanRefused{TargetUnknown, t.String(), "the task or the target is no longer configured"}
 		}
 		j := jobs[i]
-		j.kept = &t
-		mine = append(mine, j)
+		j.saved = &t
+		selected = append(selected, j)
 	}
-	return mine, nil
+	return selected, nil
 }
 
-// keepKept keeps the plan in the ledger, if nobody ran it before and all of
-// it was claimed.
-func (r *planner) keepKept(ctx context.Context, record *record.Record) error {
+// registerSavedPlan stores the saved plan in the ledger. It fails if the plan was already
+// applied or if any of its tasks could not be locked.
+func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record) error {
 	if r.Kept == nil {
 		return nil
 	}
-	if len(record.Run.Skipped) > 0 {
-		s := record.Run.Skipped[0]
-		return fmt.Errorf("the plan was not taken: %s on %s: %s", s.Task, s.Target, s.Why)
+	if len(rec.Run.Skipped) > 0 {
+		s := rec.Run.Skipped[0]
+		return fmt.Errorf("the plan was not applied: %s on %s: %s", s.Task, s.Target, s.Why)
 	}
-	record.Run.Plan = r.Kept.ID
+	rec.Run.Plan = r.Kept.ID
 	text, err := r.Kept.Text()
 	if err != nil {
 		return err
@@ -93,51 +92,51 @@ func (r *planner) keepKept(ctx context.Context, record *record.Record) error {
 	return err
 }
 
-// takeKept takes the plan so that nobody runs it again: when the first target
-// is about to be changed, and not for one that is refused.
-func (r *planner) takeKept(ctx context.Context) error {
+// consumeSavedPlan marks the saved plan as applied so that it cannot run again. It is
+// called just before the first change, so a rejected plan is not used up.
+func (r *runner) consumeSavedPlan(ctx context.Context) error {
 	if r.Kept == nil {
 		return nil
 	}
-	r.taking.Do(func() { _, r.takenErr = r.Ledger.Take(ctx, r.Kept.ID, r.By) })
-	return r.takenErr
+	r.consumeOnce.Do(func() { _, r.consumeErr = r.Ledger.Take(ctx, r.Kept.ID, r.By) })
+	return r.consumeErr
 }
 
-// planKept puts what was kept in the place of a plan of the plugin's, if it
-// still fits what is there.
-func (r *planner) planKept(ctx context.Context, j job, seen *observation) (jobPlan, error) {
+// planFromSaved uses the saved actions instead of calling the plugin, if they are still
+// valid.
+func (r *runner) planFromSaved(ctx context.Context, j job, seen *QueryCache) (jobPlan, error) {
 	plugin, err := r.plugin(j.task.Plugin)
 	if err != nil {
 		return jobPlan{}, err
 	}
-	now, err := lookAt(ctx, seen.view(), j.target, j.binding().retention())
+	snap, err := Take(ctx, seen.View(), j.target, j.constraint().retention())
 	if err != nil {
 		return jobPlan{}, err
 	}
-	present := Present{policies.Digest(j.policy), pluginOf(j.task.Plugin, plugin), now.Inventories}
-	if err := r.Kept.Refuse(r.Now(), *j.kept, present); err != nil {
+	current := Present{policies.Digest(j.policy), pluginRecord(j.task.Plugin, plugin), snap.Inventories}
+	if err := r.Kept.Check(r.Now(), *j.saved, current); err != nil {
 		return jobPlan{}, err
 	}
-	plan := plugins.Plan{Actions: make([]plugins.Action, len(j.kept.Actions))}
-	for i, a := range j.kept.Actions {
-		plan.Actions[i] = a.Action()
+	plan := plugins.Plan{Actions: make([]plugins.Action, len(j.saved.Actions))}
+	for i, a := range j.saved.Actions {
+		plan.Actions[i] = a.Planned()
 	}
 	if j.needsSnapshot(plan.Actions...) {
-		plan.Decision = now.Decide(j.binding().retention())
+		plan.Decision = snap.Decide(j.constraint().retention())
 	} else if err := r.rebaseCommands(ctx, j, plan.Actions, seen); err != nil {
 		return jobPlan{}, err
 	}
 	if j.info().Migrates {
 		restrictVerdicts(plan)
 	}
-	p := jobPlan{plan: plan, record: r.record(j, plan, nil)}
-	if err := r.judge(ctx, j, &p, seen, refusals(j, plugin.Describe(), plan, nil)); err != nil {
+	p := jobPlan{plan: plan, record: r.planRecord(j, plan, nil)}
+	if err := r.checkPlan(ctx, j, &p, seen, validatePlan(j, plugin.Describe(), plan, nil)); err != nil {
 		return jobPlan{}, err
 	}
 	return p, nil
 }
 
-func pluginOf(name string, p Plugin) record.Plugin {
+func pluginRecord(name string, p Plugin) record.Plugin {
 	return record.Plugin{Name: name, Version: p.Describe().Version, SHA256: p.SHA256()}
 }
 
@@ -145,10 +144,10 @@ func pluginOf(name string, p Plugin) record.Plugin {
 // state that a confirmation compares with; with saved ones, any backup taken since
 // planning would confirm this one. The saved plan is refused if the plugin no longer
 // plans one of its commands.
-func (r *planner) rebaseCommands(ctx context.Context, j job, saved []plugins.Action, seen *observation) error {
+func (r *runner) rebaseCommands(ctx context.Context, j job, saved []plugins.Action, seen *QueryCache) error {
 	var fresh plugins.Plan
-	_, err := r.call(ctx, j, func(p *running) (err error) {
-		fresh, err = p.Plan(ctx, j.request, seen.view(), r.progress(j.target))
+	_, err := r.callPlugin(ctx, j, func(p *runningPlugin) (err error) {
+		fresh, err = p.Plan(ctx, j.request, seen.View(), r.progress(j.target))
 		return err
 	})
 	if err != nil {
@@ -160,7 +159,7 @@ func (r *planner) rebaseCommands(ctx context.Context, j job, saved []plugins.Act
 		}
 		at := slices.IndexFunc(fresh.Actions, func(f plugins.Action) bool { return f.Command == a.Command })
 		if at < 0 {
-			return &PlanRefused{CommandOutdated, j.kept.String(), fmt.Sprintf("the plugin no longer plans %s; make a new plan", a.Command.Text)}
+			return &PlanRefused{CommandOutdated, j.saved.String(), fmt.Sprintf("the plugin no longer plans %s; make a new plan", a.Command.Text)}
 		}
 		saved[i].Items = fresh.Actions[at].Items
 	}

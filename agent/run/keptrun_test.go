@@ -70,14 +70,14 @@ func TestKeptPlanIsRefused(t *testing.T) {
 		change func(s *station, k *Kept)
 		policy string
 	}{
-		{"too old", PlanTooOld, func(s *station, _ *Kept) { s.now = func() time.Time { return time.Now().Add(25 * time.Hour) } }, "unsaved"},
-		{"of the future", PlanTooOld, func(s *station, _ *Kept) { s.now = func() time.Time { return time.Now().Add(-time.Hour) } }, "unsaved"},
+		{"too old", TooOld, func(s *station, _ *Kept) { s.now = func() time.Time { return time.Now().Add(25 * time.Hour) } }, "unsaved"},
+		{"of the future", TooOld, func(s *station, _ *Kept) { s.now = func() time.Time { return time.Now().Add(-time.Hour) } }, "unsaved"},
 		{"another policy", PolicyDiffers, func(s *station, _ *Kept) {
 			s.text = strings.Replace(s.text, `unsaved  = "delete"`, "unsaved  = \"delete\"\n    margin   = 1", 1)
 		}, "unsaved"},
 		{"another plugin", PluginDiffers, func(s *station, _ *Kept) { s.plugin = otherFile{served{}} }, "unsaved"},
 		{"no such task", TargetUnknown, func(*station, *Kept) {}, "conservative"},
-		{"a segment vanished", SegmentVanished, func(s *station, k *Kept) {
+		{"a segment vanished", SegmentMissing, func(s *station, k *Kept) {
 			s.cl("DLTJRNRCV JRNRCV(QMORDERS/" + k.Tasks[0].Actions[0].Segment.Name + ") DLTOPT(*IGNINQMSG)")
 		}, "unsaved"},
 		{"a segment changed", SegmentChanged, func(s *station, k *Kept) { // it was another of its name

@@ -12,15 +12,16 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Knowledge answers what only the host knows: STORE from the stores' manifests,
-// HOLD, NOTE and HISTORY from the ledger. What there is neither of is no rows.
-type Knowledge struct {
-	Ledger *ledger.Ledger // nil: there is none
+// AgentState answers the queries about the agent's own state: STORE from the stores'
+// manifests, and HOLD, NOTE and HISTORY from the ledger. Without a ledger or stores, the
+// responses have no rows.
+type Knowledge /*rename:Knowledge:AgentState*/ struct {
+	Ledger *ledger.Ledger // may be nil
 	Stores map[string]store.Store
 }
 
-// Ask answers a question in one of the host's languages; any other is
-// mq.NotAnswered.
+// Query answers a query about the agent's state. For any other query it returns
+// [mq.NotAnswered].
 func (k Knowledge) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	switch {
 	case q.Language == mq.Store:

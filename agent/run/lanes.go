@@ -5,25 +5,26 @@ import (
 	"sync"
 )
 
-// How much of a run is on its way at the same time.
+// Concurrency limits of a run.
 const (
-	// targetsAtOnce is how many targets are observed.
-	targetsAtOnce = 8
-	// pluginsAtOnce is how many plugins plan for one target. Each has the facts that it
-	// asks for in its memory meanwhile, which of a large group are many.
-	pluginsAtOnce = 3
+	// maxParallelTargets is the number of targets processed at the same time.
+	maxParallelTargets = 8
+	// maxParallelPlugins is the number of plugins that plan for one target at the same
+	// time. Each holds its own copy of the observed data, which is large for a
+	// queue-sharing group.
+	maxParallelPlugins = 3
 )
 
-// lane names jobs that are done one after the other, by their places among all.
-type lane []int
+// jobGroup holds the indexes of jobs that run sequentially.
+type jobGroup []int
 
-// lanes parts the jobs of one target by plugin. The tasks of one plugin share its
-// process, the one new start that it is given, and the times that it may be late: side
-// by side, one would fail of another's fault, and chance would decide which are tried.
-func (o Order) lanes(jobs []job) []lane {
-	var all []lane
+// groupByPlugin groups the jobs of one target by plugin. The tasks of a plugin share its
+// process, its single restart and its timeout budget. If they ran in parallel, one could
+// fail because of another, and which ones ran would be random.
+func (o Order) groupByPlugin(jobs []job) []jobGroup {
+	var all []jobGroup
 	for i, j := range jobs {
-		n := slices.IndexFunc(all, func(l lane) bool { return o.InTurn || jobs[l[0]].task.Plugin == j.task.Plugin })
+		n := slices.IndexFunc(all, func(l jobGroup) bool { return o.InTurn || jobs[l[0]].task.Plugin == j.task.Plugin })
 		if n < 0 {
 			n, all = len(all), append(all, nil)
 		}
@@ -32,17 +33,17 @@ func (o Order) lanes(jobs []job) []lane {
 	return all
 }
 
-// sideBySide begins the parts in their order, at most so many at a time, and waits
-// for all.
-func sideBySide[T any](most int, parts []T, do func(T)) {
-	slots := make(chan struct{}, most)
-	var wait sync.WaitGroup
-	for _, part := range parts {
+// forEachParallel calls do for each item in order, with at most limit calls at a time,
+// and waits for all of them.
+func forEachParallel[T any](limit int, items []T, do func(T)) {
+	slots := make(chan struct{}, limit)
+	var wg sync.WaitGroup
+	for _, item := range items {
 		slots <- struct{}{}
-		wait.Go(func() {
+		wg.Go(func() {
 			defer func() { <-slots }()
-			do(part)
+			do(item)
 		})
 	}
-	wait.Wait()
+	wg.Wait()
 }

@@ -97,8 +97,8 @@ func TestWhoWaitsForAQuestion(t *testing.T) {
 		"one plugin asks one at a time":       {true, "DISPLAY LOG", time.Hour, 110 * time.Second, nil},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			seen := newObservation(slowTarget{})
-			first, second := seen.view(), seen.view()
+			seen := NewQueryCache(slowTarget{})
+			first, second := seen.View(), seen.View()
 			if c.sameView {
 				second = first
 			}

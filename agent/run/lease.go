@@ -9,88 +9,88 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 )
 
-// ApplyTask names the lease that whoever changes a target holds beside that of
-// the task: tasks of several policies never act on one target at a time.
+// ApplyTask names the lease that every writer holds on a target in addition to its task's
+// lease, so that only one task changes a target at a time.
 const ApplyTask = "apply"
 
-// defaultLease is how long a claim lasts without a sign of life. It is renewed
-// four times as often.
-const defaultLease = 2 * time.Minute
+// DefaultLeaseDuration is how long a lease lasts without renewal. A lease is renewed four
+// times in that period.
+const DefaultLeaseDuration = 2 * time.Minute
 
-// claim is a lease that is kept alive.
-type claim struct {
+// Lease is a ledger lease that is renewed in the background.
+type Lease struct {
 	*ledger.Lease
-	gone chan struct{} // closed when it is lost
-	stop func()        // no longer keeps it alive
+	lost         chan struct{} // closed when the lease is lost
+	StopRenewing func()        // lets the lease expire
 }
 
-// claimed takes a lease and renews it until it is given back.
-func (r *planner) claimed(ctx context.Context, f ledger.Firing) (*claim, error) {
+// AcquireLease takes a lease and renews it until it is released.
+func (r *runner) AcquireLease(ctx context.Context, f ledger.Firing) (*Lease, error) {
 	f.Run, f.By, f.For = r.ID, r.By, r.Lease
 	lease, err := r.Ledger.Claim(ctx, f)
 	if err != nil {
 		return nil, err
 	}
-	c := &claim{Lease: lease, gone: make(chan struct{})}
+	c := &Lease{Lease: lease, lost: make(chan struct{})}
 	done := make(chan struct{})
-	var wait sync.WaitGroup
-	wait.Go(func() { r.renew(context.WithoutCancel(ctx), c, done) })
-	c.stop = sync.OnceFunc(func() {
+	var wg sync.WaitGroup
+	wg.Go(func() { r.renew(context.WithoutCancel(ctx), c, done) })
+	c.StopRenewing = sync.OnceFunc(func() {
 		close(done)
-		wait.Wait()
+		wg.Wait()
 	})
 	return c, nil
 }
 
-// during gives a context that ends with the claim too.
-func (c *claim) during(ctx context.Context) (held context.Context, end func()) {
-	held, cancel := context.WithCancelCause(ctx)
+// Context returns a context that is also canceled when the lease is lost.
+func (c *Lease) Context(ctx context.Context) (leaseCtx context.Context, stop func()) {
+	leaseCtx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		select {
-		case <-c.gone:
+		case <-c.lost:
 			cancel(ledger.ErrLeaseLost)
-		case <-held.Done():
+		case <-leaseCtx.Done():
 		}
 	}()
-	return held, func() { cancel(nil) }
+	return leaseCtx, func() { cancel(nil) }
 }
 
-// renew gives the lease its whole length again and again. A ledger that is
-// busy is asked again while the lease lasts.
-func (r *planner) renew(ctx context.Context, c *claim, done <-chan struct{}) {
-	every := time.NewTicker(r.Lease / 4)
-	defer every.Stop()
+// renew renews the lease until done is closed. If the ledger is busy, it keeps trying for
+// as long as the lease lasts.
+func (r *runner) renew(ctx context.Context, c *Lease, done <-chan struct{}) {
+	ticker := time.NewTicker(r.Lease / 4)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-done:
 			return
-		case <-every.C:
+		case <-ticker.C:
 		}
 		err := c.Renew(ctx)
 		if err == nil {
 			continue
 		}
-		r.Log.Warn("the claim could not be renewed", "err", err)
+		r.Log.Warn("cannot renew the lease", "err", err)
 		if errors.Is(err, ledger.ErrLeaseLost) || c.Left() <= 0 {
-			close(c.gone)
+			close(c.lost)
 			return
 		}
 	}
 }
 
-// release gives it back with what came of it; what was interrupted can be
-// claimed again. A claim that was lost is not given back: somebody else may
-// have it.
-func (r *planner) release(ctx context.Context, c *claim, outcome string) {
-	c.stop()
-	give := c.Release
+// ReleaseLease releases a lease and records the outcome. After an interruption, the same
+// scheduled run can be claimed again. A lost lease is left alone, because another process
+// may hold it.
+func (r *runner) ReleaseLease(ctx context.Context, c *Lease, outcome string) {
+	c.StopRenewing()
+	release := c.Release
 	if outcome == Interrupted {
-		give = c.Abandon
+		release = c.Abandon
 	}
-	if err := give(context.WithoutCancel(ctx), outcome); err != nil && !errors.Is(err, ledger.ErrLeaseLost) {
-		r.Log.Warn("the claim could not be given back; it runs out by itself", "err", err)
+	if err := release(context.WithoutCancel(ctx), outcome); err != nil && !errors.Is(err, ledger.ErrLeaseLost) {
+		r.Log.Warn("cannot release the lease; it will expire", "err", err)
 	}
 }
 
-// lost tells whether a context ended because its claim was lost.
-func lost(ctx context.Context) bool { return errors.Is(context.Cause(ctx), ledger.ErrLeaseLost) }
+// IsLeaseLost reports whether ctx was canceled because its lease was lost.
+func IsLeaseLost(ctx context.Context) bool { return errors.Is(context.Cause(ctx), ledger.ErrLeaseLost) }

@@ -45,7 +45,7 @@ func TestLift(t *testing.T) {
 			s.run(connect.Plan, "unsaved")
 			var now time.Time
 			s.open(func(e *sim.Estate) { now = e.Now() })
-			_, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Since: now, Until: now.Add(DefaultHeld),
+			_, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Since: now, Until: now.Add(DefaultHoldDuration),
 				UntilStart: test.until, Segment: s.receivers()[0], Reason: "restored", By: "a test"})
 			s.must(err)
 			if len(test.commands) > 0 {
@@ -69,12 +69,12 @@ func TestLift(t *testing.T) {
 func TestLiftInterrupted(t *testing.T) {
 	s, _, _ := emptied(t)
 	s.crashAndRestore()
-	r := newPlanner(s.order(connect.Apply, "aggressive"))
-	r.recorded = true
+	r := newRunner(s.order(connect.Apply, "aggressive"))
+	r.isRecorded = true
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	err := r.observing(t.Context(), s.target, func(seen *observation) {
-		if err := r.lift(ctx, s.target, seen); err == nil {
+	err := r.Observe(t.Context(), s.target, func(seen *QueryCache) {
+		if err := r.liftRestoreHolds(ctx, s.target, seen); err == nil {
 			t.Error("no error")
 		}
 	})

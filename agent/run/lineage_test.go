@@ -26,7 +26,7 @@ func (s *station) keep() string {
 	return kept
 }
 
-// putBack gives the estate the state that was kept.
+// reverted gives the estate the state that was kept.
 func (s *station) putBack(kept string) {
 	s.t.Helper()
 	s.must(os.RemoveAll(s.dir))

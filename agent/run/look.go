@@ -13,49 +13,51 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// look is the host's own snapshot of a target, indexed by segment.
-type look struct {
+// Snapshot is the agent's own observation of a target, indexed by segment.
+type Snapshot struct {
 	platform.Snapshot
-	there   map[recovery.SegmentID]recovery.Segment // the segments on the system
-	stable  bool                                    // see platform.Info.StablePositions
-	started string                                  // start time of the queue manager; empty if unknown or not queried
+	Present         map[recovery.SegmentID]recovery.Segment // the segments on the system
+	StablePositions bool                                    // see platform.Info.StablePositions
+	StartTime       string                                  // start time of the queue manager; empty if unknown or not queried
 }
 
-// lookAt observes a target through its driver.
-func lookAt(ctx context.Context, asker mq.Asker, target mq.Target, task platform.Retention) (look, error) {
+// Take observes a target through its driver.
+func Take(ctx context.Context, asker mq.Asker, target mq.Target, task platform.Retention) (Snapshot, error) {
 	driver := drivers.For(target)
-	snapshot, err := driver.Observe(ctx, asker, target, task)
+	observed, err := driver.Observe(ctx, asker, target, task)
 	if err != nil {
-		return look{}, err
+		return Snapshot{}, err
 	}
-	l := newLook(snapshot)
-	l.stable = driver.Info().StablePositions
-	return l, nil
+	s := NewSnapshot(observed)
+	s.StablePositions = driver.Info().StablePositions
+	return s, nil
 }
 
-func newLook(snapshot platform.Snapshot) look {
-	l := look{Snapshot: snapshot, there: make(map[recovery.SegmentID]recovery.Segment, len(snapshot.Segments))}
-	for _, inv := range snapshot.Inventories {
+// New indexes a driver's observation.
+func NewSnapshot(observed platform.Snapshot) Snapshot {
+	snap := Snapshot{Snapshot: observed, Present: make(map[recovery.SegmentID]recovery.Segment, len(observed.Segments))}
+	for _, inv := range observed.Inventories {
 		for _, s := range inv.Segments {
-			if _, twice := l.there[s.ID]; s.State != recovery.Absent && !twice {
-				l.there[s.ID] = s
+			if _, twice := snap.Present[s.ID]; s.State != recovery.Absent && !twice {
+				snap.Present[s.ID] = s
 			}
 		}
 	}
-	return l
+	return snap
 }
 
-// readStart records the queue manager's start time, so that a restart between two
+// ReadStartTime records the queue manager's start time, so that a restart between two
 // snapshots is detected. A restart does not matter where positions are stable.
-func (l *look) readStart(ctx context.Context, asker mq.Asker, target mq.Target) {
-	if !l.stable {
-		l.started = observe.ReadStart(ctx, asker, target)
+func (snap *Snapshot) ReadStartTime(ctx context.Context, asker mq.Asker, target mq.Target) {
+	if !snap.StablePositions {
+		snap.StartTime = observe.ReadStart(ctx, asker, target)
 	}
 }
 
-// whole says why the list of segments can't be relied on; empty: it can.
-func (l look) whole() string {
-	for _, inv := range l.Inventories {
+// IncompleteReason returns why the list of segments is unreliable, or "" if it is
+// complete.
+func (snap Snapshot) IncompleteReason() string {
+	for _, inv := range snap.Inventories {
 		for _, f := range inv.Open {
 			if f.Severity == finding.Critical {
 				return f.Text
@@ -65,40 +67,40 @@ func (l look) whole() string {
 	return ""
 }
 
-// segment finds a segment that is on the system.
-func (l look) segment(id recovery.SegmentID) (recovery.Segment, bool) {
-	s, ok := l.there[id]
+// Segment returns a segment that is on the system.
+func (snap Snapshot) Segment(id recovery.SegmentID) (recovery.Segment, bool) {
+	s, ok := snap.Present[id]
 	return s, ok
 }
 
-// stands says why a segment that was to be deleted is not gone; empty: it is.
-// What has another fingerprint is another receiver, of which names come again;
-// the name of a file comes again only where somebody had a hand in it, and
-// nothing was deleted then that this run could answer for.
-func (l look) stands(id recovery.SegmentID, fingerprint string) string {
-	there, ok := l.segment(id)
+// NotDeletedReason returns why a segment does not count as deleted, or "" if it does. A
+// receiver with another fingerprint is a different one, because receiver names are
+// reused. A file name reappears only through outside interference, so a changed file does
+// not count as deleted.
+func (snap Snapshot) NotDeletedReason(id recovery.SegmentID, fingerprint string) string {
+	current, ok := snap.Segment(id)
 	switch {
-	case ok && (l.stable || there.Fingerprint == fingerprint):
-		return "it is still there"
-	case l.Directory == "":
+	case ok && (snap.StablePositions || current.Fingerprint == fingerprint):
+		return "it still exists"
+	case snap.Directory == "":
 		return ""
 	case ok:
-		return "it is there, and was changed: " + there.Fingerprint
-	case l.Foreign[id.Name]:
-		return "something else has its name"
+		return "it exists with a different fingerprint: " + current.Fingerprint
+	case snap.Foreign[id.Name]:
+		return "another file has its name"
 	}
 	return ""
 }
 
-// saved tells whether a verified copy of the segment is in a store.
-func (l look) saved(id recovery.SegmentID) bool {
-	_, ok := l.copyOf(id)
+// HasCopy reports whether a store has a verified copy of the segment.
+func (snap Snapshot) HasCopy(id recovery.SegmentID) bool {
+	_, ok := snap.VerifiedCopy(id)
 	return ok
 }
 
-// copyOf gives the verified copy of a segment.
-func (l look) copyOf(id recovery.SegmentID) (recovery.Copy, bool) {
-	for _, inv := range l.Inventories {
+// VerifiedCopy returns a verified copy of the segment.
+func (snap Snapshot) VerifiedCopy(id recovery.SegmentID) (recovery.Copy, bool) {
+	for _, inv := range snap.Inventories {
 		for _, c := range inv.Copies {
 			if c.Segment == id && c.Verified {
 				return c, true
@@ -108,9 +110,9 @@ func (l look) copyOf(id recovery.SegmentID) (recovery.Copy, bool) {
 	return recovery.Copy{}, false
 }
 
-// present counts the segments on the system, and their bytes.
-func (l look) present() (count int, bytes int64) {
-	for _, inv := range l.Inventories {
+// Totals returns the number and size of the segments on the system.
+func (snap Snapshot) Totals() (count int, bytes int64) {
+	for _, inv := range snap.Inventories {
 		for _, s := range inv.Segments {
 			if s.State != recovery.Absent {
 				count++
@@ -121,29 +123,28 @@ func (l look) present() (count int, bytes int64) {
 	return count, bytes
 }
 
-// departed says why a later look is not at the same queue manager's log as an
-// earlier one, going forward in time; empty: it is. Within one incarnation
-// recovery points only move forward (design, The second key).
-func departed(earlier, later look) string {
+// Discontinuity returns why a later snapshot is not a continuation of an earlier one, or
+// "" if it is. Within one incarnation of a log, recovery points only move forward.
+func Discontinuity(earlier, later Snapshot) string {
 	if len(earlier.Inventories) != len(later.Inventories) {
-		return "another number of queue managers answers"
+		return "the number of queue managers has changed"
 	}
-	if earlier.started != "" && later.started != "" && earlier.started != later.started {
-		return fmt.Sprintf("the queue manager was started anew: it ran since %s, and since %s now", earlier.started, later.started)
+	if earlier.StartTime != "" && later.StartTime != "" && earlier.StartTime != later.StartTime {
+		return fmt.Sprintf("the queue manager was restarted: its start time was %s and is now %s", earlier.StartTime, later.StartTime)
 	}
 	for i, before := range earlier.Inventories {
 		after := later.Inventories[i]
 		switch {
 		case before.QueueManager != after.QueueManager:
-			return fmt.Sprintf("queue manager %s answers in place of %s", after.QueueManager, before.QueueManager)
-		case before.Incarnation != after.Incarnation && later.whole() != "":
-			return strings.TrimPrefix(later.whole(), before.QueueManager+": ") // it does not tell all that it is
+			return fmt.Sprintf("queue manager %s responded instead of %s", after.QueueManager, before.QueueManager)
+		case before.Incarnation != after.Incarnation && later.IncompleteReason() != "":
+			return strings.TrimPrefix(later.IncompleteReason(), before.QueueManager+": ") // missing data explains the difference
 		case before.Incarnation != after.Incarnation:
-			return fmt.Sprintf("%s is not what it was: %q then, %q now", before.QueueManager, before.Incarnation, after.Incarnation)
+			return fmt.Sprintf("the identity of %s has changed from %q to %q", before.QueueManager, before.Incarnation, after.Incarnation)
 		}
 		why := recovery.WentBack(before, after)
-		if later.stable { // names do not identify positions: active log data sets are reused
-			why = restartWentBack(restartPosition(before), after)
+		if later.StablePositions { // names do not identify positions: active log data sets are reused
+			why = RestartRegression(RestartPosition(before), after)
 		}
 		if why != "" {
 			return strings.TrimSpace(before.QueueManager + ": " + why)
@@ -152,8 +153,8 @@ func departed(earlier, later look) string {
 	return ""
 }
 
-// restartPosition returns where the restart range begins, or 0 if that is unknown.
-func restartPosition(inv recovery.Inventory) recovery.Position {
+// RestartPosition returns where the restart range begins, or 0 if that is unknown.
+func RestartPosition(inv recovery.Inventory) recovery.Position {
 	for _, n := range inv.Needs {
 		if n.Kind == recovery.Restart {
 			return n.From
@@ -162,9 +163,9 @@ func restartPosition(inv recovery.Inventory) recovery.Position {
 	return 0
 }
 
-// restartWentBack describes a restart range that now begins before an earlier
-// position, or returns "". An unknown restart point already blocks deletion.
-func restartWentBack(earlier recovery.Position, now recovery.Inventory) string {
+// RestartRegression describes a restart range that now begins before an earlier position,
+// or returns "". An unknown restart point already blocks deletion.
+func RestartRegression(earlier recovery.Position, now recovery.Inventory) string {
 	for _, n := range now.Needs {
 		if n.Kind == recovery.Restart && n.From < earlier {
 			return fmt.Sprintf("the restart point went back from the log at RBA %X to the log at RBA %X", earlier, n.From)

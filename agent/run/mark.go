@@ -16,84 +16,82 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// markArchived tells the queue manager that a copy of a segment is kept: from
-// then on it may remove or reuse it at once, so that the copy has to be durable
-// before (SET LOG, case 36). Its error ends the run.
+// markArchived tells the queue manager that a segment is archived (SET LOG). The queue
+// manager may then delete or reuse it at once, so the copy must be durable first. An
+// error ends the run.
 func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plugins.Result, error) {
 	skipped := func(err error) (plugins.Result, error) {
 		return plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}, err
 	}
-	if err := a.key.recent(ctx); err != nil {
+	if err := a.guard.refreshIfOld(ctx); err != nil {
 		return skipped(err)
 	}
-	if a.heard(action.Segment) {
-		return heardOf, nil
+	if a.isMarked(action.Segment) {
+		return resultAlreadyMarked, nil
 	}
-	if err := a.key.each.AllowReport(action.Segment, action.Fingerprint); err != nil {
-		return skipped(stopped(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
+	if err := a.guard.segmentGuard.AllowReport(action.Segment, action.Fingerprint); err != nil {
+		return skipped(stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
 	}
-	if !a.savedLately(action.Segment) {
-		if err := a.proveCopy(ctx, action.Segment); err != nil && a.heardMeanwhile(ctx, action.Segment) {
-			return heardOf, nil
+	if !a.isRecentlyVerified(action.Segment) {
+		if err := a.verifyCopy(ctx, action.Segment); err != nil && a.isMarkedNow(ctx, action.Segment) {
+			return resultAlreadyMarked, nil
 		} else if err != nil {
 			return skipped(err)
 		}
 	}
-	left := a.claim.Left()
-	if left <= 0 {
-		return skipped(stopped(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
+	remaining := a.lease.Left()
+	if remaining <= 0 {
+		return skipped(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
 	}
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(left, cmp.Or(action.Within, deleteWithin)))
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Within, deleteTimeout)))
 	defer cancel()
-	answer, state, err := a.writer.MarkArchived(step, action.Segment)
-	if state != plugins.Done && a.heardMeanwhile(ctx, action.Segment) {
-		return heardOf, nil
+	response, state, err := a.writer.MarkArchived(step, action.Segment)
+	if state != plugins.Done && a.isMarkedNow(ctx, action.Segment) {
+		return resultAlreadyMarked, nil
 	}
-	return plugins.Result{State: state, Evidence: cmp.Or(evidence(answer, err), "the queue manager said so")}, nil
+	return plugins.Result{State: state, Evidence: cmp.Or(formatEvidence(response, err), "accepted by the queue manager")}, nil
 }
 
-// heardOf is what becomes of a report that nobody waits for any more.
-var heardOf = plugins.Result{State: plugins.Done, Evidence: "looked again: the queue manager does not wait for it any more"}
+var resultAlreadyMarked = plugins.Result{State: plugins.Done, Evidence: "checked again: the queue manager no longer waits for it to be archived"}
 
-// heard tells whether the queue manager does not wait for word of a segment, by
-// the newest look: a run that died had told it, and with older ones out of the
-// way it has taken that one too. ARCHLOG names only the oldest that waits.
-func (a *applier) heard(id recovery.SegmentID) bool {
-	if a.key.seen.whole() != "" || a.key.seen.Foreign[id.Name] {
+// isMarked reports whether, in the latest snapshot, the queue manager no longer waits for
+// a segment to be archived. ARCHLOG names only the oldest waiting extent, so one that a
+// crashed run has marked shows up only after the older ones are marked.
+func (a *applier) isMarked(id recovery.SegmentID) bool {
+	if a.guard.snapshot.IncompleteReason() != "" || a.guard.snapshot.Foreign[id.Name] {
 		return false
 	}
-	there, ok := a.key.seen.segment(id)
-	return !ok || there.State == recovery.Saved
+	segment, ok := a.guard.snapshot.Segment(id)
+	return !ok || segment.State == recovery.Saved
 }
 
-// heardMeanwhile looks again.
-func (a *applier) heardMeanwhile(ctx context.Context, id recovery.SegmentID) bool {
-	a.key.changed()
-	return a.key.refresh(ctx) == nil && a.heard(id)
+// isMarkedNow is like isMarked, but takes a fresh snapshot.
+func (a *applier) isMarkedNow(ctx context.Context, id recovery.SegmentID) bool {
+	a.guard.invalidate()
+	return a.guard.refresh(ctx) == nil && a.isMarked(id)
 }
 
-// proveCopy reads the copy of a segment that is on the system, and the segment
-// where that can be read too: a copy that was whole when it was made may not be
-// any more, and one of the same name may be of another life of the queue
-// manager. A copy that is not whole is marked in its store, so that the second
-// key refuses. The error is *Stopped, or that of the context.
-func (a *applier) proveCopy(ctx context.Context, id recovery.SegmentID) error {
-	c, ok := a.key.seen.copyOf(id)
+// verifyCopy reads a segment's copy and, if the segment is a file, compares the two. The
+// copy may have been damaged since it was made, or may belong to an earlier log with the
+// same names. The store marks a damaged copy, so that the deletion guard ignores it. The
+// error is a *StopError or the context's.
+func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
+	c, ok := a.guard.snapshot.VerifiedCopy(id)
 	if !ok {
-		return stopped(finding.CopyDamaged, "%s: no store has a whole copy of %s", a.job.target.Name, id)
+		return stopErrorf(finding.CopyDamaged, "%s: no store has an intact copy of %s", a.job.target.Name, id)
 	}
-	keeper, known := a.Keepers[c.Store]
+	backend, known := a.Keepers[c.Store]
 	if !known {
-		return stopped(finding.CopyDamaged, "%s: %s may go only with a whole copy, and store %s is not here to be read", a.job.target.Name, id, c.Store)
+		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy, but store %s is not available", a.job.target.Name, id, c.Store)
 	}
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveWithin)
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveTimeout)
 	defer cancel()
-	err := keeper.Verify(step, c)
-	if err == nil && a.key.seen.Directory != "" {
-		err = a.sameAsCopy(step, a.writer, c)
+	err := backend.Verify(step, c)
+	if err == nil && a.guard.snapshot.Directory != "" {
+		err = a.CompareWithCopy(step, a.writer, c)
 	}
 	if err != nil {
-		return stopped(finding.CopyDamaged, "%s: %s may go only with a whole copy: %v", a.job.target.Name, id, err)
+		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)
 	}
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -101,13 +99,13 @@ func (a *applier) proveCopy(ctx context.Context, id recovery.SegmentID) error {
 	return nil
 }
 
-// errOther says that a segment and the copy of its name are not alike.
-var errOther = errors.New("the copy in the store is not of this segment: their contents differ")
+// ErrContentDiffers means that a segment differs from the copy with its name.
+var ErrContentDiffers = errors.New("the stored copy is not of this segment: their contents differ")
 
-// sameAsCopy compares a segment that is a file with its copy. Numbers come again
-// when a queue manager was put back to an older state, and nothing but the
-// content tells such extents apart.
-func (r *planner) sameAsCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) error {
+// CompareWithCopy compares a segment that is a file with its copy. Extent numbers repeat
+// after a log is reverted to an older state, and only the content tells such extents
+// apart.
+func (r *runner) CompareWithCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) error {
 	content, err := writer.Save(ctx, c.Segment, r.Stores[c.Store])
 	if err != nil {
 		return err
@@ -118,7 +116,7 @@ func (r *planner) sameAsCopy(ctx context.Context, writer connect.Writer, c recov
 		return fmt.Errorf("reading %s: %w", c.Segment, err)
 	}
 	if hex.EncodeToString(sum.Sum(nil)) != c.SHA256 {
-		return errOther
+		return ErrContentDiffers
 	}
 	return nil
 }

@@ -10,26 +10,26 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// room writes down what could go where room was asked for, at the least loss
-// of promise first. It is a report: no action comes of it, and nothing of it is
-// said where anything critical stands in the way of the plan.
-func (r *planner) room(j job, p *jobPlan) {
+// reportFreeSpace records how the requested space could be freed, in steps that give up
+// as little recoverability as possible. It produces no actions, and lists no steps if a
+// critical finding blocks the plan.
+func (r *runner) reportFreeSpace(j job, p *jobPlan) {
 	if r.Need <= 0 {
 		return
 	}
-	need := &record.Need{Bytes: r.Need, Steps: []record.NeedStep{}, Rest: []record.NeedRest{}, Hints: pins(p.record.Findings)}
+	need := &record.Need{Bytes: r.Need, Steps: []record.NeedStep{}, Rest: []record.NeedRest{}, Hints: pinHints(p.record.Findings)}
 	p.record.Need = need
-	if need.Blocked = standing(j, p); need.Blocked == "" {
-		r.reach(j, p, need)
+	if need.Blocked = blockingReason(j, p); need.Blocked == "" {
+		r.addFreeSpaceSteps(j, p, need)
 	}
 	if !need.Met {
-		r.needNotMet(j, p, need)
+		r.warnNeedNotMet(j, p, need)
 	}
 }
 
-// standing says what keeps all of a target, whatever is given up. That too much
-// would go at once is a limit of the policy, and a step by itself.
-func standing(j job, p *jobPlan) string {
+// blockingReason returns why nothing can be deleted under any policy, or "". An exceeded
+// delete limit does not count: raising it is one of the steps.
+func blockingReason(j job, p *jobPlan) string {
 	for _, f := range p.record.Findings {
 		if f.Severity == finding.Critical && f.Code != finding.TooMuchAtOnce {
 			return f.Text
@@ -39,72 +39,71 @@ func standing(j job, p *jobPlan) string {
 	case p.blocked:
 		return p.record.Findings[0].Text
 	case j.info().Migrates:
-		return fmt.Sprintf("on %s nobody can tell by the log what may go", j.target.Platform)
+		return fmt.Sprintf("on %s the log alone does not show what can be deleted", j.target.Platform)
 	}
 	return ""
 }
 
-func (r *planner) reach(j job, p *jobPlan, need *record.Need) {
-	room := recovery.Reach(p.seen.Inventories, j.request.Promise, r.Need)
-	need.Blocked, need.Met = room.Blocked, room.Met
-	others := r.othersKeep(j, p)
-	for _, step := range room.Steps {
-		written := r.needStep(j, step, others)
+func (r *runner) addFreeSpaceSteps(j job, p *jobPlan, need *record.Need) {
+	options := recovery.Reach(p.snapshot.Inventories, j.request.Promise, r.Need)
+	need.Blocked, need.Met = options.Blocked, options.Met
+	others := r.otherPolicies(j, p)
+	for _, step := range options.Steps {
+		entry := r.freeSpaceStep(j, step, others)
 		if step.Save > 0 {
-			written.Store = j.task.Store
-			written.Missing = append(r.noStore(j, p.seen), written.Missing...)
+			entry.Store = j.task.Store
+			entry.Missing = append(r.storeProblems(j, p.snapshot), entry.Missing...)
 		}
-		need.Steps = append(need.Steps, written)
+		need.Steps = append(need.Steps, entry)
 	}
-	if room.Blocked == "" {
-		need.Rest = reusable(p.seen)
+	if options.Blocked == "" {
+		need.Rest = reusableExtents(p.snapshot)
 	}
-	for _, rest := range room.Rest {
+	for _, rest := range options.Rest {
 		need.Rest = append(need.Rest, record.NeedRest{
 			Reason: rest.Verdict.Reason, Why: rest.Verdict.Why, First: rest.First.String(), Last: rest.Last.String(),
-			Segments: rest.Segments, Bytes: rest.Bytes, Hint: hint(j.target.Platform, rest),
+			Segments: rest.Segments, Bytes: rest.Bytes, Hint: retainedHint(j.target.Platform, rest),
 		})
 	}
 }
 
-// reusable gives the files that the queue manager has emptied and keeps to use
-// again: nobody else may touch one, and it gives them back itself when it is
-// asked (RESET QMGR, topic "RESET QMGR").
-func reusable(seen look) []record.NeedRest {
+// reusableExtents describes the empty extents that the queue manager keeps for reuse.
+// Only the queue manager may delete them (see the IBM topic "RESET QMGR").
+func reusableExtents(seen Snapshot) []record.NeedRest {
 	if len(seen.Reusable) == 0 {
 		return []record.NeedRest{}
 	}
 	rest := record.NeedRest{
-		Reason: recovery.Reuse.String(), Why: "holds no log data; the queue manager keeps it to use it again",
+		Reason: recovery.Reuse.String(), Why: "holds no log data; the queue manager keeps it for reuse",
 		First: seen.Reusable[0].Name, Last: seen.Reusable[len(seen.Reusable)-1].Name, Segments: len(seen.Reusable),
 	}
 	for _, e := range seen.Reusable {
 		rest.Bytes += e.Bytes
 	}
 	if seen.Inventories[0].Remover != recovery.ByHousekeeper {
-		rest.Hint = "RESET QMGR TYPE(REDUCELOG) has the queue manager give them back; mqhk never sends it"
+		rest.Hint = "run RESET QMGR TYPE(REDUCELOG) to have the queue manager delete them; mqhk never sends this command"
 	}
 	return []record.NeedRest{rest}
 }
 
-func (r *planner) needStep(j job, step recovery.Step, others []otherPolicy) record.NeedStep {
-	written := record.NeedStep{
-		Cost: step.Cost.String(), Why: costWhy(step.Cost),
+func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) record.NeedStep {
+	entry := record.NeedStep{
+		Cost: step.Cost.String(), Why: describeCost(step.Cost),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), Save: step.Save, Bytes: step.Bytes, TotalBytes: step.Total, Enough: step.Enough,
-		Do: carryOut(j, step.Promise), Outlook: outlookOf(worst(step.Outlook)),
+		Do: stepInstructions(j, step.Promise), Outlook: outlookRecord(worstOutlook(step.Outlook)),
 	}
 	for _, other := range others {
-		if count := other.keepsOf(step.Segments); count > 0 {
-			written.Missing = append(written.Missing, fmt.Sprintf("policy %s, which applies on this target too, keeps %d of them", other.name, count))
+		if count := other.countRetained(step.Segments); count > 0 {
+			entry.Missing = append(entry.Missing, fmt.Sprintf("policy %s, which also applies to this target, retains %d of them", other.name, count))
 		}
 	}
-	return written
+	return entry
 }
 
-// worst gives the outlook that is the worst of several queue managers, for each
-// recovery by itself.
-func worst(all []recovery.Outlook) recovery.Outlook {
+// worstOutlook returns the worst outlook of several queue managers, separately for each
+// kind of recovery.
+func worstOutlook(all []recovery.Outlook) recovery.Outlook {
 	pick := func(of func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
 		found := of(all[0])
 		for _, o := range all[1:] {
@@ -121,31 +120,32 @@ func worst(all []recovery.Outlook) recovery.Outlook {
 	}
 }
 
-// noStore says why what has to be saved first can't be, or would free nothing.
-func (r *planner) noStore(j job, seen look) []string {
+// storeProblems returns why segments cannot be archived first, or why that would free no
+// space.
+func (r *runner) storeProblems(j job, seen Snapshot) []string {
 	var missing []string
 	for _, f := range r.storeFindings(j, r.Gate.LogHere(j.target, seen.Directory)) {
 		missing = append(missing, f.Text)
 	}
 	if r.Stores[j.task.Store].Kind == externalStore {
-		missing = append(missing, fmt.Sprintf("store %s is external: the site saves them first", j.task.Store))
+		missing = append(missing, fmt.Sprintf("store %s is external: the site must save them first", j.task.Store))
 	}
 	return missing
 }
 
-// otherPolicy is what another policy keeps that binds the second key too.
+// otherPolicy holds the verdicts of another policy that constrains the target.
 type otherPolicy struct {
-	name string
-	goes map[recovery.SegmentID]bool
+	name      string
+	deletable map[recovery.SegmentID]bool
 }
 
-func (r *planner) othersKeep(j job, p *jobPlan) []otherPolicy {
+func (r *runner) otherPolicies(j job, p *jobPlan) []otherPolicy {
 	var list []otherPolicy
-	for _, b := range r.bindings(j)[1:] {
+	for _, b := range r.constraintsFor(j)[1:] {
 		other := otherPolicy{b.Policy, make(map[recovery.SegmentID]bool)}
-		for _, manager := range recovery.Decide(p.seen.Inventories, b.Promise).Managers {
+		for _, manager := range recovery.Decide(p.snapshot.Inventories, b.Promise).Managers {
 			for i, v := range manager.Verdicts {
-				other.goes[manager.Inventory.Segments[i].ID] = v.Kind.Goes()
+				other.deletable[manager.Inventory.Segments[i].ID] = v.Kind.Goes()
 			}
 		}
 		list = append(list, other)
@@ -153,29 +153,29 @@ func (r *planner) othersKeep(j job, p *jobPlan) []otherPolicy {
 	return list
 }
 
-func (o otherPolicy) keepsOf(segments []recovery.SegmentID) int {
+func (o otherPolicy) countRetained(segments []recovery.SegmentID) int {
 	count := 0
 	for _, id := range segments {
-		if !o.goes[id] {
+		if !o.deletable[id] {
 			count++
 		}
 	}
 	return count
 }
 
-// needNotMet adds a warning in its place among the findings: the worst first.
-func (r *planner) needNotMet(j job, p *jobPlan, need *record.Need) {
-	text := fmt.Sprintf("%s: %d bytes were asked for, %d can go at the most", j.target.Name, need.Bytes, most(need.Steps))
+// warnNeedNotMet adds a warning, keeping the findings sorted by severity.
+func (r *runner) warnNeedNotMet(j job, p *jobPlan, need *record.Need) {
+	text := fmt.Sprintf("%s: %d bytes were requested, but at most %d can be freed", j.target.Name, need.Bytes, totalBytes(need.Steps))
 	if need.Blocked != "" {
-		text = fmt.Sprintf("%s: %d bytes were asked for, and nothing can go: %s", j.target.Name, need.Bytes, strings.TrimPrefix(need.Blocked, "nothing goes: "))
+		text = fmt.Sprintf("%s: %d bytes were requested, but nothing can be freed: %s", j.target.Name, need.Bytes, strings.TrimPrefix(need.Blocked, "deletion blocked: "))
 	}
 	found := append(slices.Clone(p.record.Findings), finding.New(finding.NeedNotMet, "%s", text))
 	slices.SortStableFunc(found, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
 	p.record.Findings = found
 }
 
-// pins are the findings that name what a recovery point stays for.
-func pins(found []finding.Finding) []string {
+// pinHints returns the findings that explain why a recovery point does not advance.
+func pinHints(found []finding.Finding) []string {
 	hints := []string{}
 	for _, f := range found {
 		if slices.Contains([]finding.Code{finding.PinnedByUnit, finding.PinnedByQueue, finding.NeverImaged, finding.ObjectDamaged}, f.Code) {
@@ -185,8 +185,8 @@ func pins(found []finding.Finding) []string {
 	return hints
 }
 
-// most gives what all steps together free.
-func most(steps []record.NeedStep) int64 {
+// totalBytes returns the space that all steps together free.
+func totalBytes(steps []record.NeedStep) int64 {
 	if len(steps) == 0 {
 		return 0
 	}

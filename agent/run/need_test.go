@@ -31,17 +31,17 @@ func extents() recovery.Inventory {
 }
 
 // roomOf asks for room on the log of extents.
-func roomOf(need int64, change func(*planner, *job, *jobPlan)) record.Target {
-	r := newPlanner(Order{Binds: noConstraints, Need: need, Gate: connect.New(connect.Plan, nil)})
+func roomOf(need int64, change func(*runner, *job, *jobPlan)) record.Target {
+	r := newRunner(Order{Binds: noConstraints, Need: need, Gate: connect.New(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault"}}
 	j.request.Promise = recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-	p := jobPlan{seen: look{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extents()}}}}
+	p := jobPlan{snapshot: Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extents()}}}}
 	r.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
 	if change != nil {
 		change(r, &j, &p)
 	}
-	r.room(j, &p)
+	r.reportFreeSpace(j, &p)
 	return p.record
 }
 
@@ -49,7 +49,7 @@ func TestRoom(t *testing.T) {
 	tests := []struct {
 		name    string
 		need    int64
-		change  func(*planner, *job, *jobPlan)
+		change  func(*runner, *job, *jobPlan)
 		steps   string // cost:first-last, and + where something is missing
 		missing string // in the first step that lacks something
 		blocked string
@@ -58,36 +58,36 @@ func TestRoom(t *testing.T) {
 		{name: "the policy is enough", need: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
 		{name: "nobody asked"},
 		{name: "more than there is", need: 401, steps: "nothing:100-101 rebuild:102-103"},
-		{name: "no store", need: 300, change: func(_ *planner, j *job, _ *jobPlan) { j.task.Store = "" },
+		{name: "no store", need: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "names no store", met: true},
-		{name: "a store that nobody configured", need: 300, change: func(r *planner, _ *job, _ *jobPlan) { r.Stores = nil },
+		{name: "a store that nobody configured", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "not configured", met: true},
-		{name: "a store on the same disk", need: 300, change: func(r *planner, _ *job, _ *jobPlan) {
+		{name: "a store on the same disk", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Stores["vault"] = connect.Store{Kind: "directory", Disk: true}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "file system of the log", met: true},
-		{name: "the site saves", need: 300, change: func(r *planner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
+		{name: "the site saves", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "the site saves them first", met: true},
-		{name: "another policy binds too", need: 300, change: func(r *planner, _ *job, _ *jobPlan) {
+		{name: "another policy binds too", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Binds = func(mq.Target) []Binding {
 				return []Binding{{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
 			}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which applies on this target too, keeps 2 of them", met: true},
-		{name: "a limit is no fact", need: 100, change: func(_ *planner, j *job, p *jobPlan) {
+		{name: "a limit is no fact", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.request.Promise.MaxPercent = 10
 			p.record.Findings = []finding.Finding{finding.New(finding.TooMuchAtOnce, "QM1: 2 of 6")}
 		}, steps: "limits:100-101 rebuild:102-103", met: true},
-		{name: "a critical finding of the plan", need: 100, change: func(_ *planner, _ *job, p *jobPlan) {
+		{name: "a critical finding of the plan", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: Q1"), finding.New(finding.DirectoryNotProven, "QM1: no amqhlctl.lfh")}
 		}, blocked: "QM1: no amqhlctl.lfh"},
-		{name: "the second key says no", need: 100, change: func(_ *planner, _ *job, p *jobPlan) {
+		{name: "the second key says no", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.blocked = true
 			p.record.Findings = []finding.Finding{finding.New(finding.OtherPolicyKeeps, "policy nightly keeps S0000100.LOG")}
 		}, blocked: "policy nightly keeps"},
-		{name: "what is not known", need: 100, change: func(_ *planner, _ *job, p *jobPlan) {
-			p.seen.Inventories[0].Open = []finding.Finding{finding.New(finding.NotAnswered, "QM1: nobody answered")}
+		{name: "what is not known", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+			p.snapshot.Inventories[0].Open = []finding.Finding{finding.New(finding.NotAnswered, "QM1: nobody answered")}
 		}, blocked: "nothing goes: QM1: nobody answered"},
-		{name: "nobody can look there", need: 100, change: func(_ *planner, j *job, p *jobPlan) {
-			j.target.Platform, p.seen.Inventories = mq.ZOS, nil
+		{name: "nobody can look there", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
+			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
 		}, blocked: "on zos nobody can tell"},
 	}
 	for _, test := range tests {
@@ -134,9 +134,9 @@ func stepsOf(need record.Need) string {
 // What keeps the rest, and what a person can do about it.
 func TestRoomRest(t *testing.T) {
 	of := func(change func(*recovery.Inventory)) map[string]record.NeedRest {
-		rec := roomOf(1000, func(_ *planner, _ *job, p *jobPlan) {
+		rec := roomOf(1000, func(_ *runner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: the media point stays for Q1")}
-			change(&p.seen.Inventories[0])
+			change(&p.snapshot.Inventories[0])
 		})
 		if !slices.Equal(rec.Need.Hints, []string{"QM1: the media point stays for Q1"}) {
 			t.Errorf("hints %q", rec.Need.Hints)
@@ -175,9 +175,9 @@ func TestRoomRest(t *testing.T) {
 // it manages them.
 func TestRoomReuse(t *testing.T) {
 	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported} {
-		rec := roomOf(1000, func(_ *planner, _ *job, p *jobPlan) {
-			p.seen.Inventories[0].Remover = remover
-			p.seen.Reusable = []platform.File{{Name: "R0000007.LOG", Bytes: 100}, {Name: "R0000009.LOG", Bytes: 100}}
+		rec := roomOf(1000, func(_ *runner, _ *job, p *jobPlan) {
+			p.snapshot.Inventories[0].Remover = remover
+			p.snapshot.Reusable = []platform.File{{Name: "R0000007.LOG", Bytes: 100}, {Name: "R0000009.LOG", Bytes: 100}}
 		})
 		got := rec.Need.Rest[0]
 		if got.Reason != "reuse" || got.First != "R0000007.LOG" || got.Last != "R0000009.LOG" || got.Segments != 2 || got.Bytes != 200 {
@@ -194,21 +194,21 @@ func TestRoomReuse(t *testing.T) {
 func TestCarryOut(t *testing.T) {
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents"}, request: plugins.Request{Promise: recovery.Promise{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
-	if got, want := carryOut(j, j.request.Promise), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
+	if got, want := stepInstructions(j, j.request.Promise), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 	weak := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
 	want := `write strategy = "fast-startup", no max_deletes in limits, no max_percent in limits, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
 		"then mqhk run --policy site --target multiplatforms/QM1 --apply"
-	if got := carryOut(j, weak); got != want {
+	if got := stepInstructions(j, weak); got != want {
 		t.Errorf("%s\nwant %s", got, want)
 	}
 	j.policy.Bundled = true
-	if got := carryOut(j, weak); !strings.Contains(got, "mqhk policy show --source site") {
+	if got := stepInstructions(j, weak); !strings.Contains(got, "mqhk policy show --source site") {
 		t.Error(got)
 	}
 	for cost := recovery.CostNothing; cost <= recovery.CostRestart; cost++ {
-		if costWhy(cost) == "" {
+		if describeCost(cost) == "" {
 			t.Errorf("nobody says what %s gives up", cost)
 		}
 	}
@@ -219,7 +219,7 @@ func TestWorst(t *testing.T) {
 	ready := func(restart, rebuild recovery.Readiness) recovery.Outlook {
 		return recovery.Outlook{Restart: recovery.Recovery{Ready: restart}, Rebuild: recovery.Recovery{Ready: rebuild}}
 	}
-	got := worst([]recovery.Outlook{ready(recovery.AtOnce, recovery.RestoreFirst), ready(recovery.RestoreFirst, recovery.AtOnce), ready(recovery.AtOnce, recovery.ReadinessUnknown)})
+	got := worstOutlook([]recovery.Outlook{ready(recovery.AtOnce, recovery.RestoreFirst), ready(recovery.RestoreFirst, recovery.AtOnce), ready(recovery.AtOnce, recovery.ReadinessUnknown)})
 	if got.Restart.Ready != recovery.RestoreFirst || got.Rebuild.Ready != recovery.ReadinessUnknown {
 		t.Errorf("%+v", got)
 	}

@@ -9,51 +9,54 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// costWhy says what a step gives up.
-func costWhy(cost recovery.Cost) string {
+// describeCost explains what a step gives up.
+func describeCost(cost recovery.Cost) string {
 	switch cost {
 	case recovery.CostNothing:
-		return "the policy lets them go as it is"
+		return "eligible for deletion under the current policy"
 	case recovery.CostStrategy:
-		return "the strategy of the policy is only reported on this platform; conservative is carried out"
+		return "the policy's strategy is report-only on this platform; conservative can be applied"
 	case recovery.CostLimits:
-		return "only the limits of the policy keep them; look first whether the recovery points are right, for the limits are there for the night on which they are not"
+		return "retained only by the policy's limits; first check that the recovery " +
+			"points are correct, because the limits protect against wrong ones"
 	case recovery.CostMinAge:
-		return "the promise does without them; only min_age keeps them"
+		return "not required by the recovery guarantee; retained only by min_age"
 	case recovery.CostKeepNewest:
-		return "the promise does without them; only keep_newest keeps them"
+		return "not required by the recovery guarantee; retained only by keep_newest"
 	case recovery.CostMargin:
-		return "the promise does without them; only margin keeps them"
+		return "not required by the recovery guarantee; retained only by margin"
 	case recovery.CostUnsaved:
-		return "no recovery needs them, but they were never saved, or they wait behind such: saved first. " +
-			"Without a copy (unsaved = \"delete\") the loss is greater: what they hold is gone, and a backup of the data that nobody noted can't be brought up to date any more"
+		return "not required for recovery, but they or older segments were never saved, so " +
+			"archive them first. Without a copy (unsaved = \"delete\") their contents are " +
+			"lost, and a data backup that was not noted can no longer be rolled forward"
 	case recovery.CostRebuild:
-		return "a restart does not need them, the rebuild of a damaged object does: saved first, and restored before it"
+		return "required for media recovery but not for a restart: archive " +
+			"them first, and restore them before a media recovery"
 	case recovery.CostRestart:
-		return "a restart needs them: saved first, and restored before the queue manager can start again"
+		return "required for a restart: archive them first, and restore them before starting the queue manager again"
 	default:
 		return ""
 	}
 }
 
-// carryOut names the change of the policy that makes the step one of its own,
-// and the command that then does it.
-func carryOut(j job, promise recovery.Promise) string {
-	changes := strings.Join(loosened(j.request.Promise, promise), ", ")
+// stepInstructions returns the policy change and the command that perform a step.
+func stepInstructions(j job, rule recovery.Promise) string {
+	changes := strings.Join(changedSettings(j.request.Promise, rule), ", ")
 	switch {
 	case changes == "":
 		return fmt.Sprintf("mqhk run --policy %s --target %s --apply", j.policy.Name, j.target)
 	case j.policy.Bundled:
-		return fmt.Sprintf("write %s in task %q of a copy of the bundled policy (mqhk policy show --source %s); then mqhk run --policy ./COPY.hcl --target %s --apply",
+		return fmt.Sprintf("set %s in task %q of a copy of the bundled policy (mqhk policy show "+
+			"--source %s); then mqhk run --policy ./COPY.hcl --target %s --apply",
 			changes, j.task.Name, j.policy.Name, j.target)
 	default:
-		return fmt.Sprintf("write %s in task %q of policy %s; then mqhk run --policy %s --target %s --apply",
+		return fmt.Sprintf("set %s in task %q of policy %s; then mqhk run --policy %s --target %s --apply",
 			changes, j.task.Name, j.policy.Name, j.policy.Name, j.target)
 	}
 }
 
-// loosened lists as a policy writes it what a promise gives up of another.
-func loosened(from, to recovery.Promise) []string {
+// changedSettings lists, in policy syntax, the settings that differ between two rules.
+func changedSettings(from, to recovery.Promise) []string {
 	var changes []string
 	add := func(differs bool, format string, args ...any) {
 		if differs {
@@ -70,17 +73,19 @@ func loosened(from, to recovery.Promise) []string {
 	return changes
 }
 
-// hint says what a person can do about what no step frees; empty: nothing, or
-// nothing that is worth the words.
-func hint(platform mq.Platform, rest recovery.Rest) string {
+// retainedHint suggests what an operator can do about segments that no step frees, or
+// returns "".
+func retainedHint(platform mq.Platform, rest recovery.Rest) string {
 	multiplatforms := platform == mq.Multiplatforms
 	switch reason := rest.Verdict.Reason; {
 	case reason == string(finding.OnHold):
-		return "mqhk hold list shows the hold, mqhk hold lift ID ends it"
+		return "see mqhk hold list, and lift the hold with mqhk hold lift ID"
 	case reason == "not-archived" && rest.Needed:
-		return "archive them and report them (mqhk run --apply with a store); a recovery needs them, so that they stay for now"
+		return "archive them and mark them as archived (mqhk run --apply with a " +
+			"store); they are required for recovery, so they stay for now"
 	case reason == "not-archived":
-		return "archive them and report them (SET LOG ARCHIVED; mqhk run --apply with a store does both): the queue manager then removes or reuses them"
+		return "archive them and mark them as archived (SET LOG ARCHIVED; mqhk run --apply " +
+			"with a store does both); the queue manager then deletes or reuses them"
 	case reason == "needed-restart" && multiplatforms, reason == "needed-unit-of-work" && multiplatforms:
 		return "see what pins the restart point (DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI, dspmqtrn -a), and end that unit of work"
 	case reason == "needed-media" && multiplatforms, reason == "needed-published" && multiplatforms:
@@ -90,7 +95,7 @@ func hint(platform mq.Platform, rest recovery.Rest) string {
 	case reason == "needed-media", reason == "needed-published":
 		return "record images (RCDMQMIMG), which first need room in the journal itself: they move the media recovery point"
 	case reason == "needed-replay":
-		return "have the backup queue manager replay them, then say so: mqhk note replayed"
+		return "replay them on the backup queue manager, then run mqhk note replayed"
 	case reason == string(finding.RemoteBehind):
 		return "bring the remote journal up to date"
 	default:

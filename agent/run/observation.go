@@ -13,104 +13,104 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// observation is what one target was asked in one run. Several policies are
-// planned on the same answers: each plays them from the beginning, and only
-// what nobody asked before is asked of the target.
-type observation struct {
-	asker mq.Asker
+// Cache holds the responses of one target, so that several policies are planned from the
+// same data. Each [View] replays them from the beginning; only new queries are sent to
+// the target.
+type QueryCache struct {
+	source mq.Asker
 
-	mu        sync.Mutex // of the questions, and of what the views note
-	questions map[mq.Question]*question
+	mu      sync.Mutex // guards entries and the results in each View
+	entries map[mq.Question]*cacheEntry
 }
 
-// question holds the answers to one question, in the order in which they came.
-type question struct {
-	turn    *semaphore.Weighted // of answers; unlike for a mutex, nobody waits beyond its context
-	answers []answered
+// entry holds the responses to one query, in the order received.
+type cacheEntry struct {
+	lock      *semaphore.Weighted // guards responses; unlike a mutex, it honours a context
+	responses []cachedResponse
 }
 
-type answered struct {
-	answer mq.Answer
-	err    error
+type cachedResponse struct {
+	response mq.Answer
+	err      error
 }
 
-func newObservation(asker mq.Asker) *observation {
-	return &observation{asker: asker, questions: make(map[mq.Question]*question)}
+// New returns an empty cache of the responses from source.
+func NewQueryCache(source mq.Asker) *QueryCache {
+	return &QueryCache{source: source, entries: make(map[mq.Question]*cacheEntry)}
 }
 
-// question gives the one that a text stands for, whatever its case and blanks.
-func (o *observation) question(q mq.Question) *question {
+// entry returns the entry for a query, ignoring case and white space.
+func (c *QueryCache) entry(q mq.Question) *cacheEntry {
 	q.Text = classify.Fold(q.Text)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.questions[q] == nil {
-		o.questions[q] = &question{turn: semaphore.NewWeighted(1)}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries[q] == nil {
+		c.entries[q] = &cacheEntry{lock: semaphore.NewWeighted(1)}
 	}
-	return o.questions[q]
+	return c.entries[q]
 }
 
-// view gives an asker that sees the observation from its beginning.
-func (o *observation) view() *view {
-	return &view{observation: o, turn: semaphore.NewWeighted(1), asked: make(map[*question]int)}
+// View returns a querier that replays the cache from the beginning.
+func (c *QueryCache) View() *View {
+	return &View{cache: c, lock: semaphore.NewWeighted(1), replayed: make(map[*cacheEntry]int)}
 }
 
-// view is one policy's way through an observation.
-type view struct {
-	observation *observation
-	turn        *semaphore.Weighted // of asked
-	asked       map[*question]int
-	newest      time.Time // by the clocks of the systems that answered
-	unanswered  []string
-	refused     []string // questions that are no displays
+// View is one reader's position in a [Cache]. It rejects any query that is not read-only.
+type View struct {
+	cache      *QueryCache
+	lock       *semaphore.Weighted // guards replayed
+	replayed   map[*cacheEntry]int
+	newest     time.Time // by the clocks of the responding systems
+	unanswered []string
+	refused    []string // queries that were not read-only
 }
 
-// Ask gives the answer that the question had at this point in an earlier
-// view, or asks the target.
-func (v *view) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	o := v.observation
-	if refused := display(q); refused != nil {
+// Query returns the next cached response to q, or queries the target.
+func (v *View) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	c := v.cache
+	if refused := checkReadOnly(q); refused != nil {
 		v.Refused(refused)
 		return mq.Answer{}, refused
 	}
-	known := v.next(ctx, q)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if known.err == nil && known.answer.At.After(v.newest) {
-		v.newest = known.answer.At
+	cached := v.next(ctx, q)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cached.err == nil && cached.response.At.After(v.newest) {
+		v.newest = cached.response.At
 	}
-	if errors.As(known.err, new(*mq.NotAnswered)) && !slices.Contains(v.unanswered, q.String()) {
+	if errors.As(cached.err, new(*mq.NotAnswered)) && !slices.Contains(v.unanswered, q.String()) {
 		v.unanswered = append(v.unanswered, q.String())
 	}
-	return known.answer, known.err
+	return cached.response, cached.err
 }
 
-// next gives the answer that is due. A view has one question at a time on its way, so that
-// looking is no load, and no question is on its way twice. For any other question of
-// another view it does not wait: the time of its plugin runs meanwhile.
-func (v *view) next(ctx context.Context, q mq.Question) answered {
-	known := v.observation.question(q)
-	if err := v.turn.Acquire(ctx, 1); err != nil {
-		return answered{err: err}
+// next returns the view's next response to q. A view has one query in flight at a time,
+// to limit the load on the target, and the same query is never in flight twice. It does
+// not wait for other views' different queries, because its plugin's timeout is running.
+func (v *View) next(ctx context.Context, q mq.Question) cachedResponse {
+	e := v.cache.entry(q)
+	if err := v.lock.Acquire(ctx, 1); err != nil {
+		return cachedResponse{err: err}
 	}
-	defer v.turn.Release(1)
-	if err := known.turn.Acquire(ctx, 1); err != nil {
-		return answered{err: err}
+	defer v.lock.Release(1)
+	if err := e.lock.Acquire(ctx, 1); err != nil {
+		return cachedResponse{err: err}
 	}
-	defer known.turn.Release(1)
-	n := v.asked[known]
-	if n == len(known.answers) {
-		answer, err := v.observation.asker.Ask(ctx, q)
+	defer e.lock.Release(1)
+	n := v.replayed[e]
+	if n == len(e.responses) {
+		response, err := v.cache.source.Ask(ctx, q)
 		if ctx.Err() != nil {
-			return answered{answer, err} // not an answer of the target
+			return cachedResponse{response, err} // not the target's response, so do not cache it
 		}
-		known.answers = append(known.answers, answered{answer, err})
+		e.responses = append(e.responses, cachedResponse{response, err})
 	}
-	v.asked[known]++
-	return known.answers[n]
+	v.replayed[e]++
+	return e.responses[n]
 }
 
-// display refuses a question that is not a display, or that nobody knows.
-func display(q mq.Question) *mq.Refused {
+// checkReadOnly rejects a query that is unknown or not a display command.
+func checkReadOnly(q mq.Question) *mq.Refused {
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
@@ -121,60 +121,59 @@ func display(q mq.Question) *mq.Refused {
 	return nil
 }
 
-// Refused notes a question that was not asked because it is no display.
-func (v *view) Refused(r *mq.Refused) {
-	v.observation.mu.Lock()
-	defer v.observation.mu.Unlock()
+// Refused records a query that was rejected without being sent.
+func (v *View) Refused(r *mq.Refused) {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
 	v.refused = append(v.refused, r.Error())
 }
 
-// Refusals gives the questions that were not asked.
-func (v *view) Refusals() []string {
-	v.observation.mu.Lock()
-	defer v.observation.mu.Unlock()
+// Refusals returns the errors of the rejected queries.
+func (v *View) Refusals() []string {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
 	return slices.Clone(v.refused)
 }
 
-// Newest gives the time of the last answer, by the clock of the system that gave
-// it; zero when none of them told its time.
-func (v *view) Newest() time.Time {
-	v.observation.mu.Lock()
-	defer v.observation.mu.Unlock()
+// Newest returns the time of the latest response by the responding system's clock, or
+// zero if no response had a time.
+func (v *View) Newest() time.Time {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
 	return v.newest
 }
 
-// Unanswered gives the questions that nobody answered, in the order asked.
-func (v *view) Unanswered() []string {
-	v.observation.mu.Lock()
-	defer v.observation.mu.Unlock()
+// Unanswered returns the queries that had no response, in order.
+func (v *View) Unanswered() []string {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
 	return slices.Clone(v.unanswered)
 }
 
-// targetState is what the tasks of one apply run share on one target. They run one
-// after the other.
+// targetState is shared by the tasks of one apply on one target. They run sequentially.
 type targetState struct {
-	responses *observation // nil if none are cached
-	logCopy   int          // the copy of a dual log that this run removes; 0 if none yet
+	responses *QueryCache // nil if none are cached
+	logCopy   int         // the copy of a dual log that this run removes; 0 if none yet
 }
 
-// observation returns an observation that replays the responses given to earlier
-// tasks and sends other queries to reader.
-func (t *targetState) observation(reader mq.Asker) *observation {
+// queryCache returns a cache that replays the responses given to earlier tasks and sends
+// other queries to reader.
+func (t *targetState) queryCache(reader mq.Asker) *QueryCache {
 	if t.responses == nil {
-		t.responses = newObservation(reader)
+		t.responses = NewQueryCache(reader)
 	}
-	t.responses.asker = reader // an idle reader would keep a simulated estate locked
-	return newObservation(cachedAsker{t.responses.view(), reader})
+	t.responses.source = reader // an idle reader would keep a simulated estate locked
+	return NewQueryCache(cachedQuerier{t.responses.View(), reader})
 }
 
 // invalidate drops the cached responses because the target may change.
 func (t *targetState) invalidate() { t.responses = nil }
 
-// cachedAsker bypasses the cache for the agent's own state, which changes between
-// tasks without any action on the target.
-type cachedAsker struct{ cached, direct mq.Asker }
+// cachedQuerier bypasses the cache for the agent's own state, which changes between tasks
+// without any action on the target.
+type cachedQuerier struct{ cached, direct mq.Asker }
 
-func (c cachedAsker) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (c cachedQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
 		return c.direct.Ask(ctx, q)
 	}

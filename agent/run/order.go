@@ -16,55 +16,52 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Order says what one run is to do.
-type Order struct {
+// Options configures a run.
+type Order /*rename:Order:Options*/ struct {
 	ID       string
 	Host     string // of this process
 	Policies []policies.Policy
 	Targets  []mq.Target
-	Stores   map[string]connect.Store // what statements need of those that are configured, by name
+	Stores   map[string]connect.Store // the settings that commands need, by store name
 	Gate     connect.Gate
-	// Simulated names the targets that are no real queue managers.
+	// Simulated names the targets that are simulated.
 	Simulated []string
 	Plugins   Plugins
 	Log       *slog.Logger
-	Progress  func(target, what string) // nil: nobody watches
+	Progress  func(target, message string) // optional
 	Now       func() time.Time
-	// After is how a run waits; nil: time.After.
+	// After is used to wait. The default is time.After.
 	After func(time.Duration) <-chan time.Time
-	// Need is how many bytes of room are wanted now: a plan then says too what
-	// could go beyond the policy, at what loss; 0: none.
-	Need int64
-	// InTurn has the tasks of a target planned one after the other, so that it gets
-	// its questions in the same order each time: for whoever writes them down.
-	InTurn bool
+	// BytesToFree, if positive, adds to each plan a report on how to free that much space
+	// by relaxing the policy.
+	Need/*rename:Need:BytesToFree*/ int64
+	// Sequential plans the tasks of a target one at a time, so that a recorded transcript
+	// always has its queries in the same order.
+	InTurn/*rename:InTurn:Sequential*/ bool
 
-	// What follows is for a run that is recorded or applies; [Plan] looks at
-	// Ledger and Keepers alone, and needs neither.
-
-	// Ledger is where it is recorded; a plan may have none, or one that can
-	// only be read.
+	// Ledger records the run. [Run] requires it. For [Plan] it may be nil or read-only.
 	Ledger *ledger.Ledger
-	// Keepers are the stores themselves, by name.
-	Keepers map[string]store.Store
-	// Binds gives what the tasks of the configuration that apply on schedule
-	// promise a target: each binds the guard beside the task that runs.
-	// Required: Plan, PlanToKeep and Run return ErrNoConstraints if it is nil.
-	Binds func(mq.Target) []Binding
-	// ConfigChanged reports whether the configuration files differ from those
-	// that this order was built from. An apply calls it before each action or batch
-	// of deletions and stops if they do. nil: the order was not built from files.
+	// Backends holds the stores by name.
+	Keepers/*rename:Keepers:Backends*/ map[string]store.Store
+	// Constraints returns the retention constraints of all scheduled tasks that may
+	// delete on a target, including tasks outside this run. A segment is deleted only if
+	// all of them permit it. It is required: without it, [Plan], [PlanToSave] and [Run]
+	// return [ErrNoConstraints].
+	Binds/*rename:Binds:Constraints*/ func(mq.Target) []Binding
+	// ConfigChanged reports whether the configuration files differ from those that these
+	// options were built from. An apply calls it before each action or batch of deletions
+	// and stops if they do. It is nil if there are no such files.
 	ConfigChanged func() bool
-	// Key names the firing (schedule); empty: by hand. Late tells that it was
-	// missed and is made up for.
+	// Key identifies a scheduled run, and is empty for a manual one. Late is set if the
+	// run makes up for a missed one.
 	Key  string
 	Late bool
-	// By says who runs it, for people: host and process.
+	// By describes the host and process, for display.
 	By string
-	// Lease is how long a claim lasts without a sign of life; 0: two minutes.
+	// Lease is how long a lease lasts without renewal. The default is two minutes.
 	Lease time.Duration
-	// Kept is the plan that is to be carried out, and no other.
-	Kept *Kept
+	// SavedPlan, if set, is applied instead of making a new plan.
+	Kept/*rename:Kept:SavedPlan*/ *Kept
 }
 
 // Plugins starts plugins by name.
@@ -72,18 +69,18 @@ type Plugins interface {
 	Start(ctx context.Context, name string) (Plugin, error)
 }
 
-// Plugin is a plugin process that has been started and has described itself.
+// Plugin is a running plugin that has completed its handshake.
 type Plugin interface {
 	Describe() plugins.Description
 	SHA256() string
 	Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error)
 	Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error)
-	// Confirms tells whether Confirm can be called, Performs whether Perform can.
+	// Confirms and Performs report whether the plugin implements Confirm and Perform.
 	Confirms() bool
 	Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error)
 	Performs() bool
-	// Perform has the plugin do its own action; through do it can send the
-	// action's command and no other.
+	// Perform has the plugin perform a custom action. The do function sends the action's
+	// command and rejects any other.
 	Perform(ctx context.Context, action plugins.Action, asker mq.Asker,
 		do func(context.Context, plugins.Command) (mq.Answer, error), progress func(string)) (plugins.Result, error)
 	Stop() error
@@ -91,38 +88,37 @@ type Plugin interface {
 
 // job is one task of one policy on one target.
 type job struct {
-	target  mq.Target
-	policy  policies.Policy
-	task    policies.Task
-	request plugins.Request
-	claim   *claim    // of a run that is recorded
-	kept    *KeptTask // what is done in place of a plan of the plugin's
-	failed  error     // why its plugin can't be used; nil: it can
+	target    mq.Target
+	policy    policies.Policy
+	task      policies.Task
+	request   plugins.Request
+	lease     *Lease    // nil unless the run is recorded
+	saved     *KeptTask // nil unless a saved plan is applied
+	pluginErr error     // why its plugin is unusable, or nil
 }
 
-// name tells the task apart from others: policy/task.
+// name returns "policy/task".
 func (j job) name() string { return j.policy.Name + "/" + j.task.Name }
 
 func (j job) driver() platform.Driver { return drivers.For(j.target) }
 
 func (j job) info() platform.Info { return j.driver().Info() }
 
-// binding returns the retention that the job's own task requires.
-func (j job) binding() Binding {
+// constraint returns the retention that the job's own task requires.
+func (j job) constraint() Binding {
 	b := BindingOf(j.policy, j.task)
 	b.Promise = j.request.Promise
 	return b
 }
 
-// needsSnapshot reports whether the host observes the log to check these actions.
+// needsSnapshot reports whether the agent observes the log to check these actions.
 func (j job) needsSnapshot(actions ...plugins.Action) bool {
 	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a plugins.Action) bool {
 		return a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
 	})
 }
 
-// jobs gives what is to be done, by target and then in the order of the
-// policies.
+// jobs returns the run's jobs, ordered by target and then by policy.
 func (o Order) jobs() []job {
 	var list []job
 	for _, target := range o.Targets {
@@ -137,25 +133,25 @@ func (o Order) jobs() []job {
 	return list
 }
 
-// Idle gives the tasks that match none of the targets, as policy/task. A bundled
-// policy has a task for each platform, and few sites have them all: it is idle
-// only as a whole.
-func (o Order) Idle() []string {
-	var idle []string
+// UnmatchedTasks returns the tasks that match no target, as policy/task. A bundled policy
+// has a task for each platform and few sites have them all, so its tasks are listed only
+// if none matches.
+func (o Order) Idle /*rename:Idle:UnmatchedTasks*/ () []string {
+	var unmatched []string
 	for _, policy := range o.Policies {
-		var mine []string
+		var tasks []string
 		for _, task := range policy.Tasks {
 			used := false
 			for _, target := range o.Targets {
 				used = used || target.Matches(task.Targets)
 			}
 			if !used {
-				mine = append(mine, policy.Name+"/"+task.Name)
+				tasks = append(tasks, policy.Name+"/"+task.Name)
 			}
 		}
-		if !policy.Bundled || len(mine) == len(policy.Tasks) {
-			idle = append(idle, mine...)
+		if !policy.Bundled || len(tasks) == len(policy.Tasks) {
+			unmatched = append(unmatched, tasks...)
 		}
 	}
-	return idle
+	return unmatched
 }

@@ -131,7 +131,7 @@ func TestDeleteWaitsForWhatIsBeforeIt(t *testing.T) {
 // A delete gets no more time than the claim has left, and none that its plan
 // does not give it.
 func TestDeleteHasTheTimeOfTheClaim(t *testing.T) {
-	for lease, most := range map[time.Duration]time.Duration{40 * time.Second: 40 * time.Second, time.Hour: deleteWithin} {
+	for lease, most := range map[time.Duration]time.Duration{40 * time.Second: 40 * time.Second, time.Hour: deleteTimeout} {
 		s := ready(t)
 		h := s.watch()
 		removed := 0
@@ -155,7 +155,7 @@ func TestMoreThanOneIntent(t *testing.T) {
 	s := newStation(t, 1)
 	s.open(func(e *sim.Estate) {
 		job := e.Job()
-		for range forcedTogether + 20 {
+		for range deletesPerSync + 20 {
 			_, err := e.CLLater(t.Context(), "ORDERS", job, changeReceiver)
 			s.must(err)
 		}
@@ -175,7 +175,7 @@ func TestMoreThanOneIntent(t *testing.T) {
 		return next()
 	}
 	record := s.run(connect.Apply, "unsaved")
-	if removed <= forcedTogether || removed >= forcedTogether+ledger.MaxBatch || record.Run.Outcome != Applied || record.Targets[0].ReadBack.Deleted != removed {
+	if removed <= deletesPerSync || removed >= deletesPerSync+ledger.MaxBatch || record.Run.Outcome != Applied || record.Targets[0].ReadBack.Deleted != removed {
 		t.Fatalf("%d deleted, %s: %+v", removed, record.Run.Outcome, record.Targets[0].ReadBack)
 	}
 	one := ledger.MaxBatch

@@ -6,54 +6,54 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// mostDots is how many segments a picture shows at the most: beyond it the
-// middle of long runs of one verdict is left out.
-const mostDots = 60
+// maxChartSegments limits the segments in a chart. Beyond it, the middle of long runs
+// with the same verdict is omitted.
+const maxChartSegments = 60
 
-// timeline draws the line of one queue manager's log: the segments in order,
-// the recovery points among them, and the cut before which everything goes.
-func timeline(manager recovery.ManagerDecision) (record.Picture, bool) {
+// timelineChart charts one queue manager's log: its segments in order, its recovery
+// points, and the cut before which everything is deleted.
+func timelineChart(manager recovery.ManagerDecision) (record.Picture, bool) {
 	segments := manager.Inventory.Segments
 	if len(segments) == 0 {
 		return record.Picture{}, false
 	}
-	shown := choose(manager)
-	picture := record.Picture{Kind: "timeline", Title: titleOf(manager.Inventory), Points: []record.Dot{}, Marks: []record.Mark{}}
-	place := make(map[int]int, len(segments)) // index of a segment to index of its dot
+	shown := visibleSegments(manager)
+	chart := record.Picture{Kind: "timeline", Title: chartTitle(manager.Inventory), Points: []record.Dot{}, Marks: []record.Mark{}}
+	dotIndex := make(map[int]int, len(segments)) // by segment index
 	for i, s := range segments {
 		if !shown[i] {
-			picture.Hidden++
+			chart.Hidden++
 			continue
 		}
-		place[i] = len(picture.Points)
-		picture.Points = append(picture.Points, record.Dot{Name: s.ID.Name, At: s.Opened, Verdict: manager.Verdicts[i].Kind.String(), State: s.State.String()})
+		dotIndex[i] = len(chart.Points)
+		chart.Points = append(chart.Points, record.Dot{Name: s.ID.Name, At: s.Opened, Verdict: manager.Verdicts[i].Kind.String(), State: s.State.String()})
 	}
 	for _, need := range manager.Inventory.Needs {
-		if i := at(segments, need.From); i >= 0 {
-			picture.Marks = append(picture.Marks, record.Mark{Kind: need.Kind.String(), Point: place[i], At: need.Entry})
+		if i := segmentAt(segments, need.From); i >= 0 {
+			chart.Marks = append(chart.Marks, record.Mark{Kind: need.Kind.String(), Point: dotIndex[i], At: need.Entry})
 		}
 	}
 	if manager.Cut > 0 && manager.Cut < len(segments) {
-		picture.Cut = place[manager.Cut]
+		chart.Cut = dotIndex[manager.Cut]
 	}
-	return picture, true
+	return chart, true
 }
 
-// titleOf says whose log it is, and where: of what a log of extents belongs to
-// only that is of use to people.
-func titleOf(inv recovery.Inventory) string {
-	folder, ofExtents := multi.LogOf(inv.Incarnation)
+// chartTitle names a log. The incarnation of a log of extents is too long to show, so
+// only its directory is used.
+func chartTitle(inv recovery.Inventory) string {
+	dir, hasExtents := multi.LogOf(inv.Incarnation)
 	switch {
-	case !ofExtents:
+	case !hasExtents:
 		return inv.Incarnation
-	case folder == "":
+	case dir == "":
 		return inv.QueueManager
 	default:
-		return inv.QueueManager + ", log in " + folder
+		return inv.QueueManager + ", log in " + dir
 	}
 }
 
-func at(segments []recovery.Segment, p recovery.Position) int {
+func segmentAt(segments []recovery.Segment, p recovery.Position) int {
 	for i := len(segments) - 1; i >= 0; i-- {
 		if segments[i].From <= p {
 			return i
@@ -62,17 +62,17 @@ func at(segments []recovery.Segment, p recovery.Position) int {
 	return -1
 }
 
-// choose picks the segments to show: the ends of each run of one verdict,
-// those with a recovery point, the cut and its neighbour, and as much of the
-// rest as there is room for, from the newest back.
-func choose(manager recovery.ManagerDecision) []bool {
+// visibleSegments selects the segments to show: both ends, those around the cut, those
+// with a recovery point, those where the verdict changes, and then as many as fit, newest
+// first.
+func visibleSegments(manager recovery.ManagerDecision) []bool {
 	segments := manager.Inventory.Segments
 	shown := make([]bool, len(segments))
-	left := mostDots
+	remaining := maxChartSegments
 	show := func(i int) {
 		if i >= 0 && i < len(shown) && !shown[i] {
 			shown[i] = true
-			left--
+			remaining--
 		}
 	}
 	show(0)
@@ -80,15 +80,15 @@ func choose(manager recovery.ManagerDecision) []bool {
 	show(manager.Cut)
 	show(manager.Cut - 1)
 	for _, need := range manager.Inventory.Needs {
-		show(at(segments, need.From))
+		show(segmentAt(segments, need.From))
 	}
-	for i := 1; i < len(segments) && left > 0; i++ {
+	for i := 1; i < len(segments) && remaining > 0; i++ {
 		if manager.Verdicts[i].Kind != manager.Verdicts[i-1].Kind {
 			show(i - 1)
 			show(i)
 		}
 	}
-	for i := len(segments) - 1; i >= 0 && left > 0; i-- {
+	for i := len(segments) - 1; i >= 0 && remaining > 0; i-- {
 		show(i)
 	}
 	return shown

@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// ErrNoTarget says that no task of the policies matches any target.
+// ErrNoTarget means that no task of the policies matches any target.
 var ErrNoTarget = errors.New("no task of the policies matches a target")
 
 // ErrNoConstraints means that the caller did not supply the retention constraints
@@ -24,70 +24,69 @@ var ErrNoTarget = errors.New("no task of the policies matches a target")
 // another retains.
 var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
 
-// ConfigError holds the mistakes of task configurations that only the
-// plugins could find.
+// ConfigError holds the errors that plugins found in task configurations.
 type ConfigError struct{ Diagnostics policies.Diagnostics }
 
 func (e *ConfigError) Error() string { return e.Diagnostics.Error() }
 
-// Plan plans every task of the order's policies on every target it matches.
+// Plan plans every task on every target that it matches. It changes nothing and does not
+// write to the ledger.
 //
-// A target whose plugin fails, or can't be started, is in the record with its
-// error; the others are planned all the same. The error is ErrNoTarget,
-// *ConfigError, or that of the context; *PluginError, or several of them joined,
-// where no task has a plugin that can be used.
-func Plan(ctx context.Context, order Order) (record.Record, error) {
-	r := newPlanner(order)
-	defer r.stop()
+// If a plugin fails or cannot be started, its targets have the error in the record and
+// the others are still planned. The error is [ErrNoConstraints], [ErrNoTarget], a
+// [*ConfigError] or the context's, or joins one [*PluginError] per plugin if none is
+// usable.
+func Plan(ctx context.Context, opts Order) (record.Record, error) {
+	r := newRunner(opts)
+	defer r.stopPlugins()
 	return r.plan(ctx)
 }
 
-func (r *planner) plan(ctx context.Context) (record.Record, error) {
-	record := r.head(connect.Plan)
-	jobs, err := r.ready(ctx)
+func (r *runner) plan(ctx context.Context) (record.Record, error) {
+	rec := r.newRunRecord(connect.Plan)
+	jobs, err := r.prepareJobs(ctx)
 	if err != nil {
-		return record, err
+		return rec, err
 	}
-	record.Targets = r.each(ctx, jobs, r.planTarget)
-	r.end(ctx, &record)
-	return record, cmp.Or(ctx.Err(), noneUsable(jobs))
+	rec.Targets = r.forEachTarget(ctx, jobs, r.planTarget)
+	r.finishRunRecord(ctx, &rec)
+	return rec, cmp.Or(ctx.Err(), errIfNoUsablePlugin(jobs))
 }
 
-// ready gives what the order is to do, with its plugins started and all
-// configuration read: ErrNoTarget when that is nothing. A job whose plugin can't
-// be used says so. Of a kept plan there must be none: it is carried out once,
-// and what could not be would have to be planned anew.
-func (r *planner) ready(ctx context.Context) ([]job, error) {
+// prepareJobs returns the run's jobs with their plugins started and their configuration
+// checked. A job whose plugin is unusable has pluginErr set. For a saved plan that is an
+// error, because the plan can be applied only once.
+func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	if r.Binds == nil {
 		return nil, ErrNoConstraints
 	}
-	jobs, err := r.useKept(r.jobs())
+	jobs, err := r.selectSavedJobs(r.jobs())
 	if err != nil {
 		return nil, err
 	}
 	if len(jobs) == 0 {
-		return nil, noTarget(r.Targets)
+		return nil, noTargetError(r.Targets)
 	}
-	if err := r.prepare(ctx, jobs); err != nil {
+	if err := r.configureJobs(ctx, jobs); err != nil {
 		return nil, err
 	}
 	if r.Kept != nil {
-		return jobs, errors.Join(unusable(jobs)...)
+		return jobs, errors.Join(pluginErrors(jobs)...)
 	}
 	return jobs, nil
 }
 
-// noTarget names the targets that no task matches. A group is named with its
-// members: tasks are for the group, never for one of them.
-func noTarget(targets []mq.Target) error {
+// noTargetError lists the targets that no task matches. A group is listed with its
+// members, because tasks match the group and never a member.
+func noTargetError(targets []mq.Target) error {
 	if len(targets) == 0 {
 		return ErrNoTarget
 	}
-	const most = 5
-	names := make([]string, 0, most+1)
+	const maxNames = 5
+	names := make([]string, 0, maxNames+1)
 	for i, target := range targets {
-		if i == most {
-			names = append(names, fmt.Sprintf("%d more", len(targets)-most))
+		if i == maxNames {
+			names = append(names, fmt.Sprintf("%d more", len(targets)-maxNames))
 			break
 		}
 		name := target.String()
@@ -99,23 +98,22 @@ func noTarget(targets []mq.Target) error {
 	return fmt.Errorf("%w: %s", ErrNoTarget, strings.Join(names, "; "))
 }
 
-// planner is a run on its way.
-type planner struct {
+// runner holds the state of one run.
+type runner struct {
 	Order
-	recorded bool // what is seen is remembered in the ledger
-	keeps    bool // plans are to be put away
-	mu       sync.Mutex
-	started  map[string]*running
-	// unstarted says, by plugin, why it could not be started, and late how often
-	// it did not answer in time.
-	unstarted map[string]*PluginError
-	late      map[string]int
-	toKeep    []KeptTask
-	// busyUntil says, by target, when the claim of others is over.
-	busyUntil map[string]string
-	putBack   map[string]bool // targets of which this run found that the log was put back
-	taking    sync.Once       // of the kept plan
-	takenErr  error
+	isRecorded bool // snapshots are stored in the ledger
+	isSaving   bool // plans are collected in toSave
+	mu         sync.Mutex
+	started    map[string]*runningPlugin
+	// startErrors and timeouts are by plugin name.
+	startErrors map[string]*PluginError
+	timeouts    map[string]int
+	toSave      []KeptTask
+	// lockedUntil holds, by target, when another agent's lease expires.
+	lockedUntil map[string]string
+	reverted    map[string]bool // targets whose log this run found reverted
+	consumeOnce sync.Once       // see consumeSavedPlan
+	consumeErr  error
 
 	verification struct { // of the ledger
 		sync.Mutex
@@ -124,36 +122,36 @@ type planner struct {
 	}
 }
 
-func newPlanner(order Order) *planner {
-	return &planner{Order: order, started: make(map[string]*running), unstarted: make(map[string]*PluginError), late: make(map[string]int), busyUntil: make(map[string]string), putBack: make(map[string]bool)}
+func newRunner(opts Order) *runner {
+	return &runner{Order: opts, started: make(map[string]*runningPlugin), startErrors: make(map[string]*PluginError), timeouts: make(map[string]int), lockedUntil: make(map[string]string), reverted: make(map[string]bool)}
 }
 
-// prepare starts the plugins and reads the configuration of each task with
-// its plugin's schema. All mistakes are found before anything is asked. A plugin
-// that can't be used fails its own jobs and no others.
-func (r *planner) prepare(ctx context.Context, jobs []job) error {
-	r.startAll(ctx, jobs)
-	var mistakes policies.Diagnostics
+// configureJobs starts the plugins and checks each task's configuration against its
+// plugin's schema, before any target is queried. An unusable plugin fails only its own
+// jobs.
+func (r *runner) configureJobs(ctx context.Context, jobs []job) error {
+	r.startPlugins(ctx, jobs)
+	var diagnostics policies.Diagnostics
 	for i := range jobs {
 		found, err := r.configure(ctx, &jobs[i])
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.As(err, new(*PluginError)):
-			jobs[i].failed = err
+			jobs[i].pluginErr = err
 		case err != nil:
 			return err
 		}
-		mistakes = append(mistakes, found...)
+		diagnostics = append(diagnostics, found...)
 	}
-	if len(mistakes) > 0 {
-		return &ConfigError{unique(mistakes)}
+	if len(diagnostics) > 0 {
+		return &ConfigError{uniqueDiagnostics(diagnostics)}
 	}
 	return nil
 }
 
-// configure gives a job its request, and the mistakes of its configuration.
-func (r *planner) configure(ctx context.Context, j *job) (policies.Diagnostics, error) {
+// configure builds a job's request and returns the errors in its configuration.
+func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, error) {
 	plugin, err := r.plugin(j.task.Plugin)
 	if err != nil {
 		return nil, err
@@ -170,36 +168,36 @@ func (r *planner) configure(ctx context.Context, j *job) (policies.Diagnostics, 
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target,
 		Config: config, Promise: j.task.Promise(), Store: j.task.Store,
 	}
-	var complaints []plugins.Complaint
-	_, err = r.call(ctx, *j, func(p *running) error {
-		complaints, err = p.Check(ctx, j.request)
+	var diagnostics []plugins.Complaint
+	_, err = r.callPlugin(ctx, *j, func(p *runningPlugin) error {
+		diagnostics, err = p.Check(ctx, j.request)
 		return err
 	})
-	return policies.Complain(j.task, asComplaints(complaints)), err
+	return policies.Complain(j.task, policyDiagnostics(diagnostics)), err
 }
 
-func asComplaints(list []plugins.Complaint) []policies.Complaint {
-	complaints := make([]policies.Complaint, len(list))
+func policyDiagnostics(list []plugins.Complaint) []policies.Complaint {
+	diagnostics := make([]policies.Complaint, len(list))
 	for i, c := range list {
-		complaints[i] = policies.Complaint{Path: c.Path, Text: c.Text}
+		diagnostics[i] = policies.Complaint{Path: c.Path, Text: c.Text}
 	}
-	return complaints
+	return diagnostics
 }
 
-// unique drops mistakes that were found once for each target.
-func unique(list policies.Diagnostics) policies.Diagnostics {
-	var kept policies.Diagnostics
+// uniqueDiagnostics drops the duplicates that arise from checking a task once per target.
+func uniqueDiagnostics(list policies.Diagnostics) policies.Diagnostics {
+	var unique policies.Diagnostics
 	for _, d := range list {
-		if !slices.ContainsFunc(kept, func(k policies.Diagnostic) bool { return k.String() == d.String() }) {
-			kept = append(kept, d)
+		if !slices.ContainsFunc(unique, func(k policies.Diagnostic) bool { return k.String() == d.String() }) {
+			unique = append(unique, d)
 		}
 	}
-	return kept
+	return unique
 }
 
-// each hands the jobs of one target after the other to do, several targets at
-// a time, and gives what became of each job.
-func (r *planner) each(ctx context.Context, jobs []job, do func(context.Context, []job, []record.Target)) []record.Target {
+// forEachTarget calls do with the jobs of each target, several targets at a time, and
+// returns one result per job.
+func (r *runner) forEachTarget(ctx context.Context, jobs []job, do func(context.Context, []job, []record.Target)) []record.Target {
 	type span struct{ from, to int }
 	var targets []span
 	for i, j := range jobs {
@@ -209,26 +207,25 @@ func (r *planner) each(ctx context.Context, jobs []job, do func(context.Context,
 		targets[len(targets)-1].to = i + 1
 	}
 	results := make([]record.Target, len(jobs))
-	sideBySide(targetsAtOnce, targets, func(s span) { do(ctx, jobs[s.from:s.to], results[s.from:s.to]) })
+	forEachParallel(maxParallelTargets, targets, func(s span) { do(ctx, jobs[s.from:s.to], results[s.from:s.to]) })
 	return results
 }
 
-// planTarget plans all policies of one target on one observation, different plugins
-// side by side: none changes anything, so that none depends on what another came to,
-// and a question that several have is put once (observation).
-func (r *planner) planTarget(ctx context.Context, jobs []job, out []record.Target) {
-	if !slices.ContainsFunc(jobs, func(j job) bool { return j.failed == nil }) {
+// planTarget plans all jobs of one target from one query cache. Planning changes nothing,
+// so different plugins can run in parallel.
+func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target) {
+	if !slices.ContainsFunc(jobs, func(j job) bool { return j.pluginErr == nil }) {
 		for i, j := range jobs {
-			out[i] = r.failed(j, j.failed)
+			out[i] = r.failedRecord(j, j.pluginErr)
 		}
-		return // nobody would ask the target anything
+		return // no need to connect
 	}
-	err := r.observing(ctx, jobs[0].target, func(seen *observation) {
-		sideBySide(pluginsAtOnce, r.lanes(jobs), func(l lane) {
+	err := r.Observe(ctx, jobs[0].target, func(seen *QueryCache) {
+		forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(l jobGroup) {
 			for _, i := range l {
-				planned, err := r.planOrKept(ctx, jobs[i], seen)
+				planned, err := r.planJob(ctx, jobs[i], seen)
 				if err != nil {
-					planned.record = r.failed(jobs[i], err)
+					planned.record = r.failedRecord(jobs[i], err)
 				}
 				out[i] = planned.record
 			}
@@ -236,13 +233,14 @@ func (r *planner) planTarget(ctx context.Context, jobs []job, out []record.Targe
 	})
 	if err != nil {
 		for i, j := range jobs {
-			out[i] = r.failed(j, cmp.Or(j.failed, err))
+			out[i] = r.failedRecord(j, cmp.Or(j.pluginErr, err))
 		}
 	}
 }
 
-// observing opens a target for questions, for as long as do takes.
-func (r *planner) observing(ctx context.Context, target mq.Target, do func(*observation)) error {
+// Observe opens a read-only connection to a target and calls do with an empty query
+// cache.
+func (r *runner) Observe(ctx context.Context, target mq.Target, do func(*QueryCache)) error {
 	reader, err := r.Gate.Reader(ctx, target)
 	if err != nil {
 		return &ConnectionError{err}
@@ -252,67 +250,66 @@ func (r *planner) observing(ctx context.Context, target mq.Target, do func(*obse
 			r.Log.Warn("closing the connection", "target", target.String(), "err", err)
 		}
 	}()
-	do(newObservation(reader))
+	do(NewQueryCache(reader))
 	return nil
 }
 
-// jobPlan is what one job is to do: the plan, how it is written down, and what
-// the host itself saw at that moment.
+// jobPlan is a job's plan, its record, and the snapshot it was checked against.
 type jobPlan struct {
-	plan    plugins.Plan
-	record  record.Target
-	seen    look
-	blocked bool // nothing of it may be done
+	plan     plugins.Plan
+	record   record.Target
+	snapshot Snapshot
+	blocked  bool // none of its actions may run
 }
 
-// planOrKept plans a job, unless there is a kept plan of it. Holds that a start
-// has ended are lifted before.
-func (r *planner) planOrKept(ctx context.Context, j job, seen *observation) (jobPlan, error) {
-	if j.failed != nil {
-		return jobPlan{}, j.failed
+// planWithPlugin lifts expired restore holds and then plans a job, from the saved plan if there
+// is one.
+func (r *runner) planJob(ctx context.Context, j job, seen *QueryCache) (jobPlan, error) {
+	if j.pluginErr != nil {
+		return jobPlan{}, j.pluginErr
 	}
-	if err := r.lift(ctx, j.target, seen); err != nil {
+	if err := r.liftRestoreHolds(ctx, j.target, seen); err != nil {
 		return jobPlan{}, err
 	}
-	if j.kept != nil {
-		return r.planKept(ctx, j, seen)
+	if j.saved != nil {
+		return r.planFromSaved(ctx, j, seen)
 	}
-	return r.planJob(ctx, j, seen)
+	return r.planWithPlugin(ctx, j, seen)
 }
 
-// planJob has the plugin plan, and holds the second key against it.
-func (r *planner) planJob(ctx context.Context, j job, seen *observation) (jobPlan, error) {
-	var asker *view
+// planWithPlugin has the plugin make a plan, and checks it.
+func (r *runner) planWithPlugin(ctx context.Context, j job, seen *QueryCache) (jobPlan, error) {
+	var view *View
 	var plan plugins.Plan
-	plugin, err := r.call(ctx, j, func(p *running) error {
+	plugin, err := r.callPlugin(ctx, j, func(p *runningPlugin) error {
 		var err error
-		asker = seen.view()
-		plan, err = p.Plan(ctx, j.request, asker, r.progress(j.target))
+		view = seen.View()
+		plan, err = p.Plan(ctx, j.request, view, r.progress(j.target))
 		return err
 	})
 	if err != nil {
 		return jobPlan{}, err
 	}
 	if r.Stores[j.task.Store].Kind == externalStore && !j.info().Migrates {
-		awaitSite(j, &plan)
+		holdForExternalStore(j, &plan)
 	}
-	p := jobPlan{plan: plan, record: r.record(j, plan, asker.Unanswered())}
+	p := jobPlan{plan: plan, record: r.planRecord(j, plan, view.Unanswered())}
 	// A target counts as observed once its log was, unless tasks may ignore the log.
 	if p.record.Observed == "" && j.info().ObserveOnDemand {
-		p.record.Observed = instant(asker.Newest())
+		p.record.Observed = formatTime(view.Newest())
 	}
-	if err := r.judge(ctx, j, &p, seen, refusals(j, plugin.Describe(), plan, asker.Refusals())); err != nil {
+	if err := r.checkPlan(ctx, j, &p, seen, validatePlan(j, plugin.Describe(), plan, view.Refusals())); err != nil {
 		return jobPlan{}, err
 	}
-	r.room(j, &p)
-	r.keep(j, pluginOf(j.task.Plugin, plugin), p)
+	r.reportFreeSpace(j, &p)
+	r.addToSavedPlan(j, pluginRecord(j.task.Plugin, plugin), p)
 	return p, nil
 }
 
-func (r *planner) progress(target mq.Target) func(string) {
-	return func(what string) {
+func (r *runner) progress(target mq.Target) func(string) {
+	return func(message string) {
 		if r.Progress != nil {
-			r.Progress(target.String(), what)
+			r.Progress(target.String(), message)
 		}
 	}
 }

@@ -338,8 +338,8 @@ func TestTimelineOfALongChain(t *testing.T) {
 		}
 		inventory.Segments = append(inventory.Segments, recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint(i)}, From: recovery.Position(i + 1), To: recovery.Position(i + 1), State: state})
 	}
-	picture, ok := timeline(recovery.Decide([]recovery.Inventory{inventory}, recovery.Promise{Strategy: recovery.Conservative}).Managers[0])
-	if !ok || len(picture.Points)+picture.Hidden != n || len(picture.Points) > mostDots {
+	picture, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.Promise{Strategy: recovery.Conservative}).Managers[0])
+	if !ok || len(picture.Points)+picture.Hidden != n || len(picture.Points) > maxChartSegments {
 		t.Fatalf("%d points, %d hidden", len(picture.Points), picture.Hidden)
 	}
 	if got := picture.Points[picture.Cut].Name; got != "399" {

@@ -34,7 +34,7 @@ func TestBrokenPromise(t *testing.T) {
 		promise := record.Promise{Restart: test.promised[0], Rebuild: test.promised[1], StartUpDamage: test.promised[2]}
 		var found record.Outlook
 		found.Restart.Ready, found.Rebuild.Ready, found.StartUpDamage.Ready = test.found[0], test.found[1], test.found[2]
-		if got := brokenPromise(promise, found); (got == "") != (test.says == "") || !strings.HasPrefix(got, test.says) {
+		if got := guaranteeViolation(promise, found); (got == "") != (test.says == "") || !strings.HasPrefix(got, test.says) {
 			t.Errorf("promised %v, found %v: %q, want %q", test.promised, test.found, got, test.says)
 		}
 	}

@@ -12,56 +12,56 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// readBack looks at the target when all is done: what was deleted is gone, and
-// a recovery finds what was promised. It is remembered for later runs.
+// readBack takes a final snapshot to verify that the deleted segments are gone and that
+// the recovery guarantee holds. It stores the snapshot for later runs.
 func (a *applier) readBack(ctx context.Context) error {
-	seen, err := a.look(ctx)
+	seen, err := a.takeSnapshot(ctx)
 	if err != nil {
 		return err
 	}
-	if err := a.remember(ctx, a.job, seen); err != nil {
+	if err := a.recordSnapshot(ctx, a.job, seen); err != nil {
 		return err
 	}
-	back := &record.ReadBack{}
-	back.Segments, back.Bytes = seen.present()
+	result := &record.ReadBack{}
+	result.Segments, result.Bytes = seen.Totals()
 	for id, bytes := range a.deleted {
-		if there, ok := seen.segment(id); ok && there.Fingerprint == a.fingerprints[id] {
+		if current, ok := seen.Segment(id); ok && current.Fingerprint == a.fingerprints[id] {
 			a.record.Findings = append([]finding.Finding{finding.New(finding.RunStopped,
-				"%s: %s was deleted and is listed again", a.job.target.Name, id)}, a.record.Findings...)
+				"%s: %s was deleted but is still listed", a.job.target.Name, id)}, a.record.Findings...)
 			continue
 		}
-		back.Deleted++
-		back.BytesFreed += bytes
+		result.Deleted++
+		result.BytesFreed += bytes
 	}
 	for _, inv := range seen.Inventories {
 		if !inv.Observed.IsZero() {
-			back.Observed = inv.Observed.Format(time.RFC3339)
+			result.Observed = inv.Observed.Format(time.RFC3339)
 		}
-		back.Outlook = outlookOf(recovery.Decide([]recovery.Inventory{inv}, recovery.Promise{}).Managers[0].Outlook)
-		if brokenPromise(a.record.Recovery.Promise, back.Outlook) != "" {
+		result.Outlook = outlookRecord(recovery.Decide([]recovery.Inventory{inv}, recovery.Promise{}).Managers[0].Outlook)
+		if guaranteeViolation(a.record.Recovery.Promise, result.Outlook) != "" {
 			break // report this member of a group
 		}
 	}
-	a.record.ReadBack = back
-	if broken := brokenPromise(a.record.Recovery.Promise, back.Outlook); broken != "" {
-		a.record.Findings = append([]finding.Finding{finding.New(finding.PromiseBroken, "%s: %s", a.job.target.Name, broken)}, a.record.Findings...)
+	a.record.ReadBack = result
+	if violation := guaranteeViolation(a.record.Recovery.Promise, result.Outlook); violation != "" {
+		a.record.Findings = append([]finding.Finding{finding.New(finding.PromiseBroken, "%s: %s", a.job.target.Name, violation)}, a.record.Findings...)
 	}
 	return nil
 }
 
-// brokenPromise says which recovery would not be what the policy promises, by
-// what is on the system and in the stores now; empty: none.
-func brokenPromise(p record.Promise, found record.Outlook) string {
-	for _, one := range []struct {
-		name, promised string
-		found          record.Readiness
+// guaranteeViolation describes a kind of recovery that is less ready than the policy
+// guarantees, or returns "".
+func guaranteeViolation(p record.Promise, found record.Outlook) string {
+	for _, kind := range []struct {
+		name, guaranteed string
+		found            record.Readiness
 	}{
-		{"restart", p.Restart, found.Restart}, {"rebuild of a damaged object", p.Rebuild, found.Rebuild},
-		{"restart with a start-up object damaged", p.StartUpDamage, found.StartUpDamage},
+		{"restart", p.Restart, found.Restart}, {"media recovery", p.Rebuild, found.Rebuild},
+		{"restart with a damaged startup object", p.StartUpDamage, found.StartUpDamage},
 	} {
-		promised, is := recovery.ParseReadiness(one.promised), recovery.ParseReadiness(one.found.Ready)
-		if promised != recovery.ReadinessUnknown && is > promised {
-			return fmt.Sprintf("%s: promised %s, and it is %s now", one.name, promised, is)
+		promised, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
+		if promised != recovery.ReadinessUnknown && actual > promised {
+			return fmt.Sprintf("%s: the policy guarantees %q, but it is now %q", kind.name, promised, actual)
 		}
 	}
 	return ""
@@ -74,7 +74,7 @@ func brokenPromise(p record.Promise, found record.Outlook) string {
 func (a *applier) reassess(ctx context.Context) {
 	t := a.record
 	notDone := func(action record.Action) bool { return action.Outcome != string(plugins.Done) }
-	if !a.job.info().ObserveOnDemand || !t.NoLog || !critical(*t) || a.job.kept != nil ||
+	if !a.job.info().ObserveOnDemand || !t.NoLog || !hasCriticalFinding(*t) || a.job.saved != nil ||
 		len(t.Actions) == 0 || slices.ContainsFunc(t.Actions, notDone) {
 		return
 	}

@@ -14,37 +14,37 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// blank gives what is known of a job before it is planned.
-func (r *planner) blank(j job) record.Target {
+// newTargetRecord returns the record of a job that has not been planned yet.
+func (r *runner) newTargetRecord(j job) record.Target {
 	return record.Target{
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
 		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.OwnAllow().Words(),
-		Recovery: record.Recovery{Needs: []record.Point{}, Promise: promise(promisedOn(j)), Outlook: unknownOutlook()},
+		Recovery: record.Recovery{Needs: []record.Point{}, Promise: guaranteeRecord(effectiveStrategy(j)), Outlook: unknownOutlook()},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
 	}
 }
 
 func unknownOutlook() record.Outlook {
-	return outlookOf(recovery.Outlook{})
+	return outlookRecord(recovery.Outlook{})
 }
 
-// failed records a job that could not be planned.
-func (r *planner) failed(j job, err error) record.Target {
-	t := r.blank(j)
-	t.Error, t.Failure = err.Error(), failureOf(err)
+// failedRecord returns the record of a job that could not be planned.
+func (r *runner) failedRecord(j job, err error) record.Target {
+	t := r.newTargetRecord(j)
+	t.Error, t.Failure = err.Error(), failureKind(err)
 	if held := new(ledger.Held); errors.As(err, &held) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.busyUntil[t.Name] = held.Until.UTC().Format(time.RFC3339)
+		r.lockedUntil[t.Name] = held.Until.UTC().Format(time.RFC3339)
 	}
 	return t
 }
 
-// record writes down a plan.
-func (r *planner) record(j job, plan plugins.Plan, unanswered []string) record.Target {
-	t := r.blank(j)
+// planRecord returns the record of a job's plan.
+func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) record.Target {
+	t := r.newTargetRecord(j)
 	t.Unanswered = append(t.Unanswered, unanswered...)
 	t.NoLog = len(plan.Decision.Managers) == 0
 	segments := 0
@@ -59,12 +59,12 @@ func (r *planner) record(j job, plan plugins.Plan, unanswered []string) record.T
 		t.Objects = append(t.Objects, record.Object(o))
 	}
 	for _, p := range plan.Pictures {
-		t.Pictures = append(t.Pictures, drawing(p))
+		t.Pictures = append(t.Pictures, chartRecord(p))
 	}
-	t.Findings = r.findings(j, plan)
-	t.Actions = r.actions(j, plan)
-	if r.storeless(j, plan) {
-		t.Totals.Waiting, t.Totals.BytesWaiting = waiting(plan)
+	t.Findings = r.planFindings(j, plan)
+	t.Actions = r.actionRecords(j, plan)
+	if r.lacksStore(j, plan) {
+		t.Totals.Waiting, t.Totals.BytesWaiting = blockedByArchives(plan)
 	}
 	return t
 }
@@ -81,7 +81,7 @@ func recordManager(t *record.Target, manager recovery.ManagerDecision) {
 			Verdict: v.Kind.String(), Reason: v.Reason, Why: v.Why,
 			Bytes: s.Bytes, State: s.State.String(), Opened: s.Opened,
 		})
-		count(&t.Totals, s, v)
+		countSegment(&t.Totals, s, v)
 	}
 	for _, need := range inv.Needs {
 		point := record.Point{Kind: need.Kind.String(), QueueManager: inv.QueueManager, Segment: need.Name, Position: need.Entry, Source: need.Source}
@@ -89,14 +89,13 @@ func recordManager(t *record.Target, manager recovery.ManagerDecision) {
 	}
 	t.Recovery.Restart = cmp.Or(t.Recovery.Restart, oldestPoint(inv, recovery.Restart))
 	t.Recovery.Media = cmp.Or(t.Recovery.Media, oldestPoint(inv, recovery.Media))
-	t.Recovery.Outlook = outlookOf(manager.Outlook)
-	if picture, ok := timeline(manager); ok {
-		t.Pictures = append(t.Pictures, picture)
+	t.Recovery.Outlook = outlookRecord(manager.Outlook)
+	if chart, ok := timelineChart(manager); ok {
+		t.Pictures = append(t.Pictures, chart)
 	}
 }
 
-// oldestPoint gives the oldest recovery point of a kind; nil when none is
-// known.
+// oldestPoint returns the oldest recovery point of a kind, or nil if none is known.
 func oldestPoint(inv recovery.Inventory, kind recovery.NeedKind) *record.Point {
 	var oldest *recovery.Need
 	for i := range inv.Needs {
@@ -110,37 +109,36 @@ func oldestPoint(inv recovery.Inventory, kind recovery.NeedKind) *record.Point {
 	return &record.Point{Kind: kind.String(), QueueManager: inv.QueueManager, Segment: oldest.Name, Position: oldest.Entry, Source: oldest.Source}
 }
 
-// promisedOn gives the strategy whose promise holds on a target. On z/OS nothing
-// saves what a recovery still reads, so that it stays under every strategy.
-func promisedOn(j job) recovery.Strategy {
+// effectiveStrategy returns the strategy whose guarantee applies to a job. A platform
+// that migrates has no stores, so required segments stay under every strategy.
+func effectiveStrategy(j job) recovery.Strategy {
 	if j.info().Migrates && j.task.Strategy != recovery.NoStrategy {
 		return recovery.Conservative
 	}
 	return j.task.Strategy
 }
 
-func promise(s recovery.Strategy) record.Promise {
-	promised := s.Promised()
+func guaranteeRecord(s recovery.Strategy) record.Promise {
+	guarantee := s.Promised()
 	return record.Promise{
-		Restart:       promised.Restart.Ready.String(),
-		Rebuild:       promised.Rebuild.Ready.String(),
-		StartUpDamage: promised.StartUpDamage.Ready.String(),
+		Restart:       guarantee.Restart.Ready.String(),
+		Rebuild:       guarantee.Rebuild.Ready.String(),
+		StartUpDamage: guarantee.StartUpDamage.Ready.String(),
 	}
 }
 
-func outlookOf(o recovery.Outlook) record.Outlook {
-	return record.Outlook{Restart: readiness(o.Restart), Rebuild: readiness(o.Rebuild), StartUpDamage: readiness(o.StartUpDamage)}
+func outlookRecord(o recovery.Outlook) record.Outlook {
+	return record.Outlook{Restart: readinessRecord(o.Restart), Rebuild: readinessRecord(o.Rebuild), StartUpDamage: readinessRecord(o.StartUpDamage)}
 }
 
-func readiness(r recovery.Recovery) record.Readiness {
+func readinessRecord(r recovery.Recovery) record.Readiness {
 	return record.Readiness{
 		Ready: r.Ready.String(), Needs: r.Needs, OnSystem: r.OnSystem, InStore: r.InStore,
 		Missing: r.Missing, First: r.First, Last: r.Last,
 	}
 }
 
-// count adds one segment to the totals.
-func count(t *record.Totals, s recovery.Segment, v recovery.Verdict) {
+func countSegment(t *record.Totals, s recovery.Segment, v recovery.Verdict) {
 	if s.State != recovery.Absent {
 		t.Segments++
 	}
@@ -168,25 +166,25 @@ func count(t *record.Totals, s recovery.Segment, v recovery.Verdict) {
 	}
 }
 
-// findings gives all findings of a plan, the worst first, each once. Those of
-// the facts stand before those that follow from them.
-func (r *planner) findings(j job, plan plugins.Plan) []finding.Finding {
+// planFindings returns the distinct findings of a plan, most severe first. Within a
+// severity, findings about the observed data precede those derived from it.
+func (r *runner) planFindings(j job, plan plugins.Plan) []finding.Finding {
 	found := append(slices.Clone(plan.Findings), plan.Decision.Findings...)
 	if slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindArchive }) {
-		found = append(found, r.storeFindings(j, r.logHere(j, plan))...)
+		found = append(found, r.storeFindings(j, r.localLogPath(j, plan))...)
 	}
 	slices.SortStableFunc(found, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
-	kept := []finding.Finding{}
+	unique := []finding.Finding{}
 	for _, f := range found {
-		if !slices.Contains(kept, f) {
-			kept = append(kept, f)
+		if !slices.Contains(unique, f) {
+			unique = append(unique, f)
 		}
 	}
-	return kept
+	return unique
 }
 
-// actions writes down the steps with the statements that carry them out.
-func (r *planner) actions(j job, plan plugins.Plan) []record.Action {
+// actionRecords returns the records of a plan's actions, with their commands.
+func (r *runner) actionRecords(j job, plan plugins.Plan) []record.Action {
 	unsaved := unsavedSegments(plan)
 	list := make([]record.Action, 0, len(plan.Actions))
 	for _, a := range plan.Actions {
@@ -196,7 +194,7 @@ func (r *planner) actions(j job, plan plugins.Plan) []record.Action {
 		}
 		commands, err := r.commands(j, a, unsaved[a.Segment])
 		if err != nil {
-			step.Evidence = err.Error() // [refusals] says so too
+			step.Evidence = err.Error() // validatePlan also reports it
 		}
 		for i, c := range commands {
 			step.Language = string(c.Language)
@@ -212,7 +210,7 @@ func (r *planner) actions(j job, plan plugins.Plan) []record.Action {
 }
 
 // commands returns the commands that perform an action, as a script shows them.
-func (r *planner) commands(j job, a plugins.Action, unsaved bool) ([]plugins.Command, error) {
+func (r *runner) commands(j job, a plugins.Action, unsaved bool) ([]plugins.Command, error) {
 	switch a.Kind {
 	case plugins.KindCommand:
 		return []plugins.Command{a.Command}, nil
@@ -222,13 +220,13 @@ func (r *planner) commands(j job, a plugins.Action, unsaved bool) ([]plugins.Com
 	return j.driver().Commands(a, unsaved, r.Stores[a.Store])
 }
 
-// unsavedSegments gives the segments that would go and were never saved as the
-// system knows it: a copy of mqhk's leaves their status as it is.
+// unsavedSegments returns the segments to be deleted that the system considers unsaved. A
+// copy in a store does not change that status.
 func unsavedSegments(plan plugins.Plan) map[recovery.SegmentID]bool {
 	unsaved := make(map[recovery.SegmentID]bool)
 	for _, manager := range plan.Decision.Managers {
 		for i, s := range manager.Inventory.Segments {
-			if manager.Verdicts[i].Kind.Goes() && neverSaved(s) {
+			if manager.Verdicts[i].Kind.Goes() && isUnsaved(s) {
 				unsaved[s.ID] = true
 			}
 		}
@@ -236,19 +234,20 @@ func unsavedSegments(plan plugins.Plan) map[recovery.SegmentID]bool {
 	return unsaved
 }
 
-// finish adds up the totals and says how the run ended, the worst first.
-func finish(record *record.Record) {
-	worst := map[string]int{LeftAlone: 0, Planned: 1, Applied: 1, InPart: 2, Failed: 3}
-	record.Run.Outcome = LeftAlone
-	for _, t := range record.Targets {
-		add(&record.Totals, t.Totals)
-		if outcome := outcomeOf(t, record.DryRun); worst[outcome] > worst[record.Run.Outcome] {
-			record.Run.Outcome = outcome
+// summarize adds up the totals and sets the run's outcome to the worst outcome of its
+// tasks.
+func summarize(rec *record.Record) {
+	rank := map[string]int{LeftAlone: 0, Planned: 1, Applied: 1, InPart: 2, Failed: 3}
+	rec.Run.Outcome = LeftAlone
+	for _, t := range rec.Targets {
+		addTotals(&rec.Totals, t.Totals)
+		if outcome := taskOutcome(t, rec.DryRun); rank[outcome] > rank[rec.Run.Outcome] {
+			rec.Run.Outcome = outcome
 		}
 	}
 }
 
-func add(sum *record.Totals, t record.Totals) {
+func addTotals(sum *record.Totals, t record.Totals) {
 	sum.Segments += t.Segments
 	sum.Delete += t.Delete
 	sum.Archive += t.Archive

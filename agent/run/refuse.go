@@ -13,17 +13,18 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// mostRefusals is how many refused actions, and questions, are named one by one.
-const mostRefusals = 3
+// maxListedRefusals limits how many rejected actions, and how many rejected queries, are
+// reported individually.
+const maxListedRefusals = 3
 
-// refusals says which actions of a plan nobody may carry out, whatever the
-// second key says of segments. One is enough, and nothing of the plan is done:
-// who plans such a thing is wrong or hostile in the rest too.
-func refusals(j job, described plugins.Description, plan plugins.Plan, questions []string) []finding.Finding {
+// validatePlan returns findings for forbidden queries and for actions that are malformed
+// or not allowed. Any finding blocks the whole plan, because the plugin is faulty or
+// hostile.
+func validatePlan(j job, described plugins.Description, plan plugins.Plan, refusedQueries []string) []finding.Finding {
 	var found []finding.Finding
-	for i, q := range questions {
-		if i == mostRefusals {
-			found = append(found, finding.New(finding.QuestionRefused, "%s: so are %d more questions", j.target.Name, len(questions)-i))
+	for i, q := range refusedQueries {
+		if i == maxListedRefusals {
+			found = append(found, finding.New(finding.QuestionRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
 			break
 		}
 		found = append(found, finding.New(finding.QuestionRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
@@ -32,8 +33,8 @@ func refusals(j job, described plugins.Description, plan plugins.Plan, questions
 	deleted := make(map[recovery.SegmentID]bool)
 	refused := 0
 	for _, a := range plan.Actions {
-		if why := refuse(j, described, a, earlier, deleted); why != "" {
-			if refused++; refused <= mostRefusals {
+		if why := validateAction(j, described, a, earlier, deleted); why != "" {
+			if refused++; refused <= maxListedRefusals {
 				found = append(found, finding.New(finding.ActionRefused, "%s: %s %s: %s", j.target.Name, a.Kind, a.ID, why))
 			}
 		}
@@ -42,85 +43,85 @@ func refusals(j job, described plugins.Description, plan plugins.Plan, questions
 			deleted[a.Segment] = true
 		}
 	}
-	if more := refused - mostRefusals; more > 0 {
-		found = append(found, finding.New(finding.ActionRefused, "%s: so are %d more actions of the plan", j.target.Name, more))
+	if more := refused - maxListedRefusals; more > 0 {
+		found = append(found, finding.New(finding.ActionRefused, "%s: %d more actions were refused", j.target.Name, more))
 	}
-	return append(found, notAllowed(j, plan)...)
+	return append(found, checkAllowList(j, plan)...)
 }
 
-// contradicted finds a delete of a segment that the plan's own verdict keeps:
-// the report would show one thing, and another be done.
-func contradicted(j job, plan plugins.Plan) []finding.Finding {
-	goes := make(map[recovery.SegmentID]bool)
+// checkVerdicts rejects a plan that deletes a segment which its own verdict retains: the
+// report would not match the actions.
+func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
+	deletable := make(map[recovery.SegmentID]bool)
 	for _, m := range plan.Decision.Managers {
 		for i, v := range m.Verdicts {
 			if v.Kind.Goes() {
-				goes[m.Inventory.Segments[i].ID] = true
+				deletable[m.Inventory.Segments[i].ID] = true
 			}
 		}
 	}
 	for _, a := range plan.Actions {
-		if a.Kind == plugins.KindDelete && !goes[a.Segment] {
-			return []finding.Finding{finding.New(finding.ActionRefused, "%s: delete %s: the plan's own verdict keeps %s", j.target.Name, a.ID, a.Segment)}
+		if a.Kind == plugins.KindDelete && !deletable[a.Segment] {
+			return []finding.Finding{finding.New(finding.ActionRefused, "%s: delete %s: the plan's own verdict retains %s", j.target.Name, a.ID, a.Segment)}
 		}
 	}
 	return nil
 }
 
-// refuse says why one action is not carried out; empty: it may be.
-func refuse(j job, described plugins.Description, a plugins.Action, earlier map[string]bool, deleted map[recovery.SegmentID]bool) string {
+// validateAction returns why an action is invalid, or "".
+func validateAction(j job, described plugins.Description, a plugins.Action, earlier map[string]bool, deleted map[recovery.SegmentID]bool) string {
 	switch {
 	case a.ID == "":
 		return "it has no ID"
 	case earlier[a.ID]:
-		return "another action has its ID"
+		return "another action has the same ID"
 	case !slices.Contains(described.Actions, a.Kind):
-		return "the plugin did not describe that it plans such actions"
+		return "the plugin did not declare this kind of action"
 	case a.Within < 0:
-		return "it may take less than no time"
+		return "its timeout is negative"
 	case a.Within > plugins.MostWithin:
-		return fmt.Sprintf("it may take %s, and %s is the most", a.Within, plugins.MostWithin)
+		return fmt.Sprintf("its timeout of %s exceeds the maximum of %s", a.Within, plugins.MostWithin)
 	case a.QueueManager != "" && !j.target.Owns(a.QueueManager):
 		return fmt.Sprintf("it is labelled %q, which is not the target", a.QueueManager)
 	case slices.ContainsFunc(a.After, func(id string) bool { return !earlier[id] }):
-		return "it waits for an action that is not before it"
+		return "it depends on an action that does not precede it"
 	}
 	switch a.Kind {
 	case plugins.KindCommand:
-		return refuseCommand(j.target, a.Command)
+		return validateCommand(j.target, a.Command)
 	case plugins.KindCustom:
 		if a.Command == (plugins.Command{}) {
 			return ""
 		}
-		return refuseCommand(j.target, a.Command)
+		return validateCommand(j.target, a.Command)
 	case plugins.KindArchive:
 		if a.Store != j.task.Store {
 			return fmt.Sprintf("it saves to store %q, and the task's store is %q", a.Store, j.task.Store)
 		}
-		return refuseSegment(j.target, a)
+		return validateSegmentAction(j.target, a)
 	case plugins.KindDelete, plugins.KindMarkArchived:
 		if deleted[a.Segment] {
 			return "the segment is deleted by an earlier action"
 		}
 		if a.Kind == plugins.KindMarkArchived && !j.info().MarksArchived {
-			return j.target.Platform.Piece() + "s are not marked"
+			return j.target.Platform.Piece() + "s cannot be marked as archived"
 		}
-		return refuseSegment(j.target, a)
+		return validateSegmentAction(j.target, a)
 	case plugins.KindAlert:
 		if a.Command != (plugins.Command{}) {
-			return "it comes with a command, and an alert tells a person and does nothing"
+			return "an alert must not have a command"
 		}
 		return ""
 	default:
-		return "nobody knows such actions"
+		return "unknown kind of action"
 	}
 }
 
-// astray finds commands that are aimed at what is not the target's own, whatever
-// label they bear. The writer refuses them too.
-func astray(j job, p *jobPlan) []finding.Finding {
-	found := misnamed(j, p)
-	for _, inv := range p.seen.Inventories {
+// checkScope rejects commands that affect objects outside the target, whichever queue
+// manager the action names. The writer checks this again.
+func checkScope(j job, p *jobPlan) []finding.Finding {
+	found := checkObjectPaths(j, p)
+	for _, inv := range p.snapshot.Inventories {
 		library, _, _ := strings.Cut(inv.Incarnation, "/")
 		for _, a := range p.plan.Actions {
 			if a.Command == (plugins.Command{}) || a.QueueManager != inv.QueueManager && a.Command.QueueManager != inv.QueueManager {
@@ -134,26 +135,25 @@ func astray(j job, p *jobPlan) []finding.Finding {
 	return found
 }
 
-// misnamed finds actions on files whose object is another file than the segment
-// that the second key is asked about: a person reads the object, and so does
-// who runs the script.
-func misnamed(j job, p *jobPlan) []finding.Finding {
-	if p.seen.Directory == "" {
+// checkObjectPaths rejects an action whose object is not the file of its segment. The
+// deletion guard checks the segment, but reports and scripts show the object.
+func checkObjectPaths(j job, p *jobPlan) []finding.Finding {
+	if p.snapshot.Directory == "" {
 		return nil
 	}
 	for _, a := range p.plan.Actions {
-		ofFile := a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
-		if ofFile && a.Object != mq.JoinPath(p.seen.Directory, a.Segment.Name) {
-			return []finding.Finding{finding.New(finding.ActionRefused, "%s: %s %s: it says %s, and its segment is %s in %s",
-				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, p.seen.Directory)}
+		isFileAction := a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
+		if isFileAction && a.Object != mq.JoinPath(p.snapshot.Directory, a.Segment.Name) {
+			return []finding.Finding{finding.New(finding.ActionRefused, "%s: %s %s: its object is %s, but its segment is %s in %s",
+				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, p.snapshot.Directory)}
 		}
 	}
 	return nil
 }
 
-// refuseCommand lets through what changes something and releases nothing,
-// however it is wrapped.
-func refuseCommand(target mq.Target, c plugins.Command) string {
+// validateCommand returns why a command is invalid, or "". Only commands classified as
+// changes are valid; those that release log data are not, however they are wrapped.
+func validateCommand(target mq.Target, c plugins.Command) string {
 	class, verb, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case !target.Owns(c.QueueManager):
@@ -161,9 +161,9 @@ func refuseCommand(target mq.Target, c plugins.Command) string {
 	case err != nil:
 		return err.Error()
 	case class != classify.Change:
-		return fmt.Sprintf("%s is a %s, and a command has to be a change", verb, class)
+		return fmt.Sprintf("%s is a %s, but a command action must be a change", verb, class)
 	}
-	if driver := drivers.For(target); driver.Info().ObserveOnDemand { // otherwise [astray] checks it, with a snapshot
+	if driver := drivers.For(target); driver.Info().ObserveOnDemand { // otherwise checkScope checks it, with a snapshot
 		if err := driver.CheckScope(target, "", c); err != nil {
 			return err.Error()
 		}
@@ -171,12 +171,12 @@ func refuseCommand(target mq.Target, c plugins.Command) string {
 	return ""
 }
 
-func refuseSegment(target mq.Target, a plugins.Action) string {
+func validateSegmentAction(target mq.Target, a plugins.Action) string {
 	switch {
 	case !target.Owns(a.Segment.QueueManager):
-		return fmt.Sprintf("its segment is of %q, which is not the target", a.Segment.QueueManager)
+		return fmt.Sprintf("its segment belongs to %q, which is not the target", a.Segment.QueueManager)
 	case a.Command != (plugins.Command{}):
-		return "it comes with a command, and the host has its own"
+		return "an action on a segment must not have a command"
 	}
 	return ""
 }

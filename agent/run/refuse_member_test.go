@@ -26,20 +26,20 @@ func TestMembersOfAGroup(t *testing.T) {
 		{command("QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA1)"), "sends it on"},
 		{command("QMBK", "RECOVER CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"), "RECOVER"},
 	} {
-		if got := refuseCommand(group, test.command); (got == "") != (test.wrong == "") || !strings.Contains(got, test.wrong) {
+		if got := validateCommand(group, test.command); (got == "") != (test.wrong == "") || !strings.Contains(got, test.wrong) {
 			t.Errorf("%v: %q, want %q", test.command, got, test.wrong)
 		}
 	}
 	for label, wrong := range map[string]string{"QMA1": "", "QSG1": "", "QMX1": `labelled "QMX1"`} {
 		a := plugins.Action{ID: "1", Kind: plugins.KindAlert, QueueManager: label}
 		described := plugins.Description{Actions: []plugins.Kind{plugins.KindAlert}}
-		if got := refuse(job{target: group}, described, a, nil, nil); (got == "") != (wrong == "") || !strings.Contains(got, wrong) {
+		if got := validateAction(job{target: group}, described, a, nil, nil); (got == "") != (wrong == "") || !strings.Contains(got, wrong) {
 			t.Errorf("labelled %s: %q", label, got)
 		}
 	}
 	for member, fine := range map[string]bool{"QMA1": true, "QSG1": true, "QMX1": false, "": false} {
 		a := plugins.Action{Kind: plugins.KindDelete, Segment: recovery.SegmentID{QueueManager: member, Name: "MQP.QMA1.ARC1.A0000001"}}
-		if got := refuseSegment(group, a); (got == "") != fine {
+		if got := validateSegmentAction(group, a); (got == "") != fine {
 			t.Errorf("a data set of %q: %q", member, got)
 		}
 	}

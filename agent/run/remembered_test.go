@@ -80,9 +80,9 @@ func TestListedAgain(t *testing.T) {
 // is gone all the same.
 func TestAnotherOfItsNameIsNotListedAgain(t *testing.T) {
 	s := ready(t)
-	r := newPlanner(s.order(connect.Apply, "unsaved"))
+	r := newRunner(s.order(connect.Apply, "unsaved"))
 	a := r.newApplier(job{target: s.target})
-	seen, err := a.look(t.Context())
+	seen, err := a.takeSnapshot(t.Context())
 	s.must(err)
 	first := seen.Inventories[0].Segments[0]
 	for fingerprint, deleted := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {

@@ -15,59 +15,58 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// deletes does the deletes that are ready, in batches that share an intent, and
-// gives what is left. The first that is not done ends all of this run: nothing
-// is ever deleted past a failure (case 9), whatever a plan says waits for what.
-func (a *applier) deletes(ctx context.Context, open []plugins.Action) (left []plugins.Action, moved bool, err error) {
-	left, moved, err = a.batches(ctx, open)
-	return left, moved, errors.Join(err, a.force(ctx))
+// performDeletes runs the ready deletes in batches that share an intent, and returns the
+// remaining actions. After the first delete that does not succeed, the run deletes
+// nothing more, whatever the plan's dependencies are.
+func (a *applier) performDeletes(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+	remaining, progressed, err = a.deleteBatches(ctx, pending)
+	return remaining, progressed, errors.Join(err, a.syncDeletes(ctx))
 }
 
-// batches does the deletes that are ready; what became of the last of them the
-// ledger has still to hear.
-func (a *applier) batches(ctx context.Context, open []plugins.Action) (left []plugins.Action, moved bool, err error) {
-	for err == nil && a.stopped == "" {
-		batch, rest := a.nextBatch(open)
+// deleteBatches runs the ready deletes. The last results are left in a.unrecorded.
+func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+	for err == nil && a.stopReason == "" {
+		batch, rest := a.nextBatch(pending)
 		if len(batch) == 0 {
-			return open, moved, nil
+			return pending, progressed, nil
 		}
-		open, moved = rest, true
-		err = a.batch(ctx, batch)
+		pending, progressed = rest, true
+		err = a.deleteBatch(ctx, batch)
 	}
-	if err != nil || a.stopped == "" {
-		return open, moved, err
+	if err != nil || a.stopReason == "" {
+		return pending, progressed, err
 	}
-	for _, action := range open {
+	for _, action := range pending {
 		if action.Kind == plugins.KindDelete {
-			a.note(action, plugins.Skipped, "not attempted: "+a.stopped)
-			moved = true
+			a.setResult(action, plugins.Skipped, "not attempted: "+a.stopReason)
+			progressed = true
 			continue
 		}
-		left = append(left, action)
+		remaining = append(remaining, action)
 	}
-	return left, moved, nil
+	return remaining, progressed, nil
 }
 
-// nextBatch takes the deletes that are ready, as many as one intent covers. An
-// intent is for one queue manager.
-func (a *applier) nextBatch(open []plugins.Action) (batch, rest []plugins.Action) {
-	in := make(map[string]bool, ledger.MaxBatch)
+// nextBatch returns as many ready deletes as one intent can cover. An intent is for one
+// queue manager.
+func (a *applier) nextBatch(pending []plugins.Action) (batch, rest []plugins.Action) {
+	inBatch := make(map[string]bool, ledger.MaxBatch)
 	n := 0
-	for n < len(open) && n < ledger.MaxBatch && a.readyWith(open[n], in) && open[n].QueueManager == open[0].QueueManager {
-		in[open[n].ID] = true
+	for n < len(pending) && n < ledger.MaxBatch && a.isReadyDelete(pending[n], inBatch) && pending[n].QueueManager == pending[0].QueueManager {
+		inBatch[pending[n].ID] = true
 		n++
 	}
-	batch, rest = open[:n:n], open[n:]
-	if n == ledger.MaxBatch || n == len(open) {
-		return batch, rest // of a long chain nothing is copied for each batch
+	batch, rest = pending[:n:n], pending[n:]
+	if n == ledger.MaxBatch || n == len(pending) {
+		return batch, rest // avoids copying a long list for each batch
 	}
 	rest = nil
-	for i, action := range open[n:] {
+	for i, action := range pending[n:] {
 		if len(batch) == ledger.MaxBatch {
-			return batch, append(rest, open[n+i:]...)
+			return batch, append(rest, pending[n+i:]...)
 		}
-		if a.readyWith(action, in) && (len(batch) == 0 || action.QueueManager == batch[0].QueueManager) {
-			batch, in[action.ID] = append(batch, action), true
+		if a.isReadyDelete(action, inBatch) && (len(batch) == 0 || action.QueueManager == batch[0].QueueManager) {
+			batch, inBatch[action.ID] = append(batch, action), true
 		} else {
 			rest = append(rest, action)
 		}
@@ -75,9 +74,9 @@ func (a *applier) nextBatch(open []plugins.Action) (batch, rest []plugins.Action
 	return batch, rest
 }
 
-// readyWith tells whether an action is a delete that waits for nothing but
-// what is done, or is deleted before it in the same batch.
-func (a *applier) readyWith(action plugins.Action, batch map[string]bool) bool {
+// isReadyDelete reports whether an action is a delete whose dependencies have succeeded
+// or precede it in the batch.
+func (a *applier) isReadyDelete(action plugins.Action, batch map[string]bool) bool {
 	if action.Kind != plugins.KindDelete {
 		return false
 	}
@@ -89,33 +88,32 @@ func (a *applier) readyWith(action plugins.Action, batch map[string]bool) bool {
 	return true
 }
 
-// forcedTogether is how many deletes are made durable at once. Each batch has
-// its intent on the disk before it begins; that outcomes come four batches at a
-// time spares the disk of the log as many syncs, and after a crash a few more
-// open intents are looked at.
-const forcedTogether = 4 * ledger.MaxBatch
+// deletesPerSync is the number of deletes that are made durable together. Each batch
+// still has a durable intent before it starts. Syncing four batches at a time reduces the
+// load on the log's disk, at the cost of more open intents after a crash.
+const deletesPerSync = 4 * ledger.MaxBatch
 
-// force makes durable what was deleted, and only then tells the ledger.
-func (a *applier) force(ctx context.Context) error {
-	results := a.unheard
-	if a.unheard = nil; len(results) == 0 {
+// syncDeletes makes the deletes durable and only then records them in the ledger.
+func (a *applier) syncDeletes(ctx context.Context) error {
+	results := a.unrecorded
+	if a.unrecorded = nil; len(results) == 0 {
 		return nil
 	}
 	if err := a.writer.Force(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
-	return a.Ledger.Seen(context.WithoutCancel(ctx), a.claim.Lease, results)
+	return a.Ledger.Seen(context.WithoutCancel(ctx), a.lease.Lease, results)
 }
 
-// batch deletes segments under one intent. Whatever happens, the ledger learns
-// what was seen of each.
-func (a *applier) batch(ctx context.Context, batch []plugins.Action) error {
-	err := a.proveCopies(ctx, batch)
+// deleteBatch deletes segments under one intent. Every action in the intent gets a
+// result, even after an error.
+func (a *applier) deleteBatch(ctx context.Context, batch []plugins.Action) error {
+	err := a.verifyCopies(ctx, batch)
 	if err == nil {
-		err = a.intend(ctx, batch)
+		err = a.recordIntent(ctx, batch)
 	}
 	if err != nil {
-		a.skip(batch, err.Error())
+		a.skipRemaining(batch, err.Error())
 		return err
 	}
 	for _, action := range batch {
@@ -123,88 +121,86 @@ func (a *applier) batch(ctx context.Context, batch []plugins.Action) error {
 		switch {
 		case err != nil:
 			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}
-		case a.stopped != "":
-			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + a.stopped}
+		case a.stopReason != "":
+			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + a.stopReason}
 		default:
-			result, err = a.remove(ctx, action)
+			result, err = a.deleteSegment(ctx, action)
 		}
 		result.Action = action.ID
-		if result.State != plugins.Done && a.stopped == "" {
-			a.stopped = fmt.Sprintf("%s before it was not deleted", action.Object)
+		if result.State != plugins.Done && a.stopReason == "" {
+			a.stopReason = fmt.Sprintf("%s, which precedes it, was not deleted", action.Object)
 		}
-		a.note(action, result.State, result.Evidence)
-		a.unheard = append(a.unheard, result)
+		a.setResult(action, result.State, result.Evidence)
+		a.unrecorded = append(a.unrecorded, result)
 	}
-	if len(a.unheard) >= forcedTogether {
-		err = errors.Join(err, a.force(ctx))
+	if len(a.unrecorded) >= deletesPerSync {
+		err = errors.Join(err, a.syncDeletes(ctx))
 	}
 	return err
 }
 
-// readBackHolds is how long the reading back of a copy is believed: a run may
-// make copies for hours before it deletes.
-const readBackHolds = 10 * time.Minute
+// maxVerificationAge is how long a verified copy is trusted without reading it again. A
+// run may archive for hours before it deletes.
+const maxVerificationAge = 10 * time.Minute
 
-// saved notes that this run has made a copy and read it back.
-func (a *applier) saved(id recovery.SegmentID, state plugins.State) {
+// noteVerified remembers when this run made and verified a copy.
+func (a *applier) noteVerified(id recovery.SegmentID, state plugins.State) {
 	if state == plugins.Done {
-		a.savedBy[id] = a.Now()
+		a.verifiedAt[id] = a.Now()
 	}
 }
 
-// savedLately tells whether this run has read back the copy of a segment a
-// while ago at most.
-func (a *applier) savedLately(id recovery.SegmentID) bool {
-	at, ok := a.savedBy[id]
+func (a *applier) isRecentlyVerified(id recovery.SegmentID) bool {
+	at, ok := a.verifiedAt[id]
 	age := a.Now().Sub(at)
-	return ok && age >= 0 && age < readBackHolds
+	return ok && age >= 0 && age < maxVerificationAge
 }
 
-// proveCopies reads the copies on the strength of which segments may go, but
-// for those that this run has read back lately.
-func (a *applier) proveCopies(ctx context.Context, batch []plugins.Action) error {
+// verifyCopies reads the copies that a batch of deletes depends on, except those that
+// this run verified recently.
+func (a *applier) verifyCopies(ctx context.Context, batch []plugins.Action) error {
 	for _, action := range batch {
-		if a.savedLately(action.Segment) || !a.key.leansOnCopy(action) || !a.key.seen.saved(action.Segment) {
-			continue // of one without a copy the second key has its own word
+		if a.isRecentlyVerified(action.Segment) || !a.guard.dependsOnCopy(action) || !a.guard.snapshot.HasCopy(action.Segment) {
+			continue // the guard itself rejects a delete that lacks a required copy
 		}
-		if err := a.proveCopy(ctx, action.Segment); err != nil {
+		if err := a.verifyCopy(ctx, action.Segment); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// remove deletes one segment. An error ends the run.
-func (a *applier) remove(ctx context.Context, action plugins.Action) (plugins.Result, error) {
-	if limit, err := a.admit(ctx, action, a.key.refresh); limit != "" || err != nil {
+// deleteSegment deletes one segment. An error ends the run.
+func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+	if limit, err := a.admit(ctx, action, a.guard.refresh); limit != "" || err != nil {
 		return notAdmitted(limit, err), err
 	}
-	segment, _ := a.key.seen.segment(action.Segment)
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.claim.Left(), cmp.Or(action.Within, deleteWithin)))
-	answer, state, err := a.writer.Remove(step, connect.Removal{
-		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: neverSaved(segment), Migrated: a.key.seen.Segments[action.Segment].Migrated,
+	segment, _ := a.guard.snapshot.Segment(action.Segment)
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Left(), cmp.Or(action.Within, deleteTimeout)))
+	response, state, err := a.writer.Remove(step, connect.Removal{
+		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segment), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
 	})
 	cancel()
 	if state == plugins.Done {
-		a.gone(segment)
-		return plugins.Result{State: plugins.Done, Evidence: cmp.Or(evidence(answer, err), "the system said so")}, nil
+		a.noteDeleted(segment)
+		return plugins.Result{State: plugins.Done, Evidence: cmp.Or(formatEvidence(response, err), "confirmed by the system")}, nil
 	}
-	return a.lookAfter(ctx, segment, answer, err), nil
+	return a.checkDeleteOutcome(ctx, segment, response, err), nil
 }
 
 // migrate has the system migrate one segment. An error ends the run.
 func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.Result, error) {
 	// One migration does not affect the verdict on another.
-	if limit, err := a.admit(ctx, action, a.key.recent); limit != "" || err != nil {
+	if limit, err := a.admit(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {
 		return notAdmitted(limit, err), err
 	}
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveWithin))
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
 	defer cancel()
-	answer, state, err := a.writer.Migrate(step, action.Segment)
+	response, state, err := a.writer.Migrate(step, action.Segment)
 	if state == plugins.Done {
-		a.key.gone(action.Segment.QueueManager)
+		a.guard.countDeleted(action.Segment.QueueManager)
 	}
-	return plugins.Result{State: state, Evidence: evidence(answer, err)}, nil
+	return plugins.Result{State: state, Evidence: formatEvidence(response, err)}, nil
 }
 
 // admit is the last check before a segment is deleted or migrated. It returns the
@@ -216,16 +212,16 @@ func (a *applier) admit(ctx context.Context, action plugins.Action, refresh func
 	if err := refresh(ctx); err != nil {
 		return "", err
 	}
-	if limit := a.key.reached(action.Segment.QueueManager); limit != "" {
+	if limit := a.guard.limitReached(action.Segment.QueueManager); limit != "" {
 		return limit, nil
 	}
-	if err := a.key.may(action); err != nil {
-		return "", stopped(finding.GuardRefused, "%s: %v", a.job.target.Name, err)
+	if err := a.guard.checkAction(action); err != nil {
+		return "", stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err)
 	}
-	if a.claim.Left() <= 0 {
-		return "", stopped(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost)
+	if a.lease.Left() <= 0 {
+		return "", stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost)
 	}
-	logCopy := a.key.seen.Segments[action.Segment].LogCopy
+	logCopy := a.guard.snapshot.Segments[action.Segment].LogCopy
 	if a.shared.logCopy = cmp.Or(a.shared.logCopy, logCopy); logCopy != a.shared.logCopy {
 		return fmt.Sprintf("this run has removed data sets of log copy %d; copy %d is left for a later run", a.shared.logCopy, logCopy), nil
 	}
@@ -240,40 +236,40 @@ func notAdmitted(limit string, err error) plugins.Result {
 	return plugins.Result{State: plugins.Skipped, Evidence: limit}
 }
 
-// neverSaved tells whether the system would ask before it deletes the segment
-// (CPA7025, case 6).
-func neverSaved(s recovery.Segment) bool {
+// isUnsaved reports whether the system would ask for confirmation (CPA7025) before
+// deleting the segment.
+func isUnsaved(s recovery.Segment) bool {
 	return s.State != recovery.Saved && s.State != recovery.Freed
 }
 
-func (a *applier) gone(segment recovery.Segment) {
-	a.key.gone(segment.ID.QueueManager)
+func (a *applier) noteDeleted(segment recovery.Segment) {
+	a.guard.countDeleted(segment.ID.QueueManager)
 	a.deleted[segment.ID] = segment.Bytes
 	a.fingerprints[segment.ID] = segment.Fingerprint
 }
 
-// lookAfter looks what became of a delete that the system did not confirm: a
-// number of a message, or a time that is over, says nothing. Gone is done; still
-// there, and nothing that could delete it later, is failed; all else is unknown
-// (case 6).
-func (a *applier) lookAfter(ctx context.Context, segment recovery.Segment, answer mq.Answer, err error) plugins.Result {
-	a.key.changed()
-	said := evidence(answer, err)
-	seen, looked := a.look(context.WithoutCancel(ctx))
+// checkDeleteOutcome observes the result of a delete that the system did not confirm,
+// because neither an error message nor a timeout proves that it failed. The delete is
+// done if the segment is gone, failed if it exists and no job can still delete it, and
+// otherwise unknown.
+func (a *applier) checkDeleteOutcome(ctx context.Context, segment recovery.Segment, response mq.Answer, err error) plugins.Result {
+	a.guard.invalidate()
+	evidence := formatEvidence(response, err)
+	seen, observeErr := a.takeSnapshot(context.WithoutCancel(ctx))
 	switch {
-	case looked != nil:
-		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; it could not be looked at: %v", said, looked)}
-	case seen.whole() != "":
-		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; the list does not tell: %s", said, seen.whole())}
+	case observeErr != nil:
+		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; checking the result failed: %v", evidence, observeErr)}
+	case seen.IncompleteReason() != "":
+		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; the list of segments is incomplete: %s", evidence, seen.IncompleteReason())}
 	}
 	var timeout *connect.Timeout
-	switch why := seen.stands(segment.ID, segment.Fingerprint); {
+	switch why := seen.NotDeletedReason(segment.ID, segment.Fingerprint); {
 	case why == "":
-		a.gone(segment)
-		return plugins.Result{State: plugins.Done, Evidence: said + "; looked again: it is gone"}
+		a.noteDeleted(segment)
+		return plugins.Result{State: plugins.Done, Evidence: evidence + "; checked again: it is gone"}
 	case errors.As(err, &timeout) && !timeout.Ended:
-		return plugins.Result{State: plugins.Unknown, Evidence: said + "; looked again: " + why + ", and its job may still run"}
+		return plugins.Result{State: plugins.Unknown, Evidence: evidence + "; checked again: " + why + ", and its job may still be running"}
 	default:
-		return plugins.Result{State: plugins.Failed, Evidence: said + "; looked again: " + why}
+		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; checked again: " + why}
 	}
 }

@@ -29,7 +29,7 @@ func TestClaimIsRenewed(t *testing.T) {
 				removed = n
 				answer, state, err := next()
 				if n == 2 {
-					time.Sleep(5 * defaultLease)
+					time.Sleep(5 * DefaultLeaseDuration)
 					for _, task := range []string{ApplyTask, "unsaved/receivers"} {
 						if _, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: task, By: "another", For: time.Hour}); err == nil {
 							t.Errorf("%s: another has claimed it", task)
@@ -69,7 +69,7 @@ func TestLostClaimEndsWaiting(t *testing.T) {
 		began := time.Now()
 		record, err := Run(t.Context(), order)
 		s.must(err)
-		if took := time.Since(began); took > defaultLease {
+		if took := time.Since(began); took > DefaultLeaseDuration {
 			t.Errorf("it waited for %s", took)
 		}
 		if got := record.Targets[0].Actions[0]; got.Outcome != "unknown" || !strings.Contains(got.Evidence, "interrupted") {
@@ -120,19 +120,19 @@ func TestTimeOfTheRunEndsPending(t *testing.T) {
 func (s *station) unclaimed() (*applier, *hands) {
 	s.t.Helper()
 	h := s.watch()
-	r := newPlanner(s.order(connect.Apply, "conservative"))
-	r.Lease, r.Log = defaultLease, slog.New(slog.DiscardHandler)
+	r := newRunner(s.order(connect.Apply, "conservative"))
+	r.Lease, r.Log = DefaultLeaseDuration, slog.New(slog.DiscardHandler)
 	var err error
 	a := r.newApplier(job{target: s.target})
-	a.claim, err = r.claimed(s.t.Context(), ledger.Firing{Target: "ORDERS", Task: ApplyTask})
+	a.lease, err = r.AcquireLease(s.t.Context(), ledger.Firing{Target: "ORDERS", Task: ApplyTask})
 	s.must(err)
-	s.t.Cleanup(a.claim.stop)
-	s.must(a.open(s.t.Context()))
-	s.t.Cleanup(func() { s.must(a.close()) })
-	seen, err := a.look(s.t.Context())
+	s.t.Cleanup(a.lease.StopRenewing)
+	s.must(a.openWriter(s.t.Context()))
+	s.t.Cleanup(func() { s.must(a.closeWriter()) })
+	seen, err := a.takeSnapshot(s.t.Context())
 	s.must(err)
-	a.key = newSecondKey(s.target, nil, seen, time.Now, a.look)
-	s.must(a.claim.Release(s.t.Context(), "lost"))
+	a.guard = newDeletionGuard(s.target, nil, seen, time.Now, a.takeSnapshot)
+	s.must(a.lease.Release(s.t.Context(), "lost"))
 	return a, h
 }
 
@@ -142,9 +142,9 @@ func (s *station) unclaimed() (*applier, *hands) {
 func TestNothingIsBegunWithoutAClaim(t *testing.T) {
 	s := ready(t)
 	a, h := s.unclaimed()
-	first := a.key.seen.Inventories[0].Segments[0]
+	first := a.guard.snapshot.Inventories[0].Segments[0]
 	for name, result := range map[string]plugins.Result{
-		"command": a.command(t.Context(), plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS",
+		"command": a.sendCommand(t.Context(), plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS",
 			Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: changeReceiver}}),
 		"archive": a.archive(t.Context(), plugins.Action{ID: "save", Kind: plugins.KindArchive, QueueManager: "ORDERS",
 			Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}),

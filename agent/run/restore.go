@@ -18,67 +18,66 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// DefaultHeld is how long what was restored is held at most, by the target's
-// clock.
-const DefaultHeld = 7 * 24 * time.Hour
+// DefaultHoldDuration is the longest that restored segments are held by default, by the
+// target's clock.
+const DefaultHoldDuration = 7 * 24 * time.Hour
 
-// RestoreOrder says which segments come back from the stores. Of the order it
-// takes the gate, the ledger, the stores and who it is; a gate that only plans
-// makes it a dry run. The ledger may be nil, read-only or damaged.
+// Options configures a restore. With a gate in plan mode it is a dry run. The ledger may
+// be nil, read-only or damaged.
 type RestoreOrder struct {
 	Order
 	Target mq.Target
-	// Segments are NAME, LIBRARY/NAME, or a range A..B of what is in store,
-	// in the order in which the segments were written.
+	// Segments are given as NAME, LIBRARY/NAME, or a range FIRST..LAST in the order in
+	// which they were written.
 	Segments []string
-	// Needed asks for all that some recovery reads and that is not on the
-	// system, beside or in place of Segments.
+	// Needed adds all segments that a recovery requires and that are not on the system.
 	Needed bool
-	// For narrows Needed to one recovery: recovery.Restart or recovery.Media;
-	// none: whatever any of them reads.
+	// For limits Needed to recovery.Restart or recovery.Media. The zero value means every
+	// kind of recovery.
 	For recovery.NeedKind
-	// Store is the only one to take copies from; empty: any.
+	// Store limits the restore to one store. If it is empty, all stores are used.
 	Store string
-	// Until ends the hold on what was restored, if no clean start does so
-	// before; zero: DefaultHeld after now, on the target's clock.
+	// Until is when the hold on the restored segments expires, unless a successful start
+	// lifts it earlier. The default is DefaultHoldDuration from now, by the target's
+	// clock.
 	Until time.Time
 }
 
-// Restored is one segment and what became of it.
+// Result is the outcome of restoring one segment.
 type Restored struct {
 	Segment    recovery.SegmentID
-	Last       recovery.SegmentID // the newest of several extents that are nowhere; zero: it is one segment
-	Copy       recovery.Copy      // that it came, or would come, from
-	Statements []string           // what is sent; the copy goes into the save file after the first
-	Path       string             // of the file that mqhk writes; empty: none
-	// State is planned in a dry run, else done, failed or skipped: it is on
-	// the system already, or a newer one failed.
+	Last       recovery.SegmentID // set if the result covers a range of missing segments
+	Copy       recovery.Copy      // the source
+	Statements []string           // the commands; the save file is filled after the first
+	Path       string             // the file that mqhk writes, if any
+	// State is Planned in a dry run, and otherwise Done, Failed or Skipped. A segment is
+	// skipped if it is already on the system or a newer one failed.
 	State    plugins.State
 	Evidence string
 }
 
-// Restore brings segments back from the stores, newest first, each from a copy
-// that is verified while it is read, and holds them. It is what a person asks
-// for by name: nothing restores by itself.
+// Run restores segments from the stores, newest first, and places a hold on them. Each
+// copy is verified as it is read. Only an operator starts a restore; it never runs
+// automatically.
 //
-// What became of each is in the list, also where the error says that it was
-// broken off. Errors are ErrNoCopy, ErrNoRange, ErrPointsUnknown, ErrOtherLog,
-// store.ErrMissing, connect.ErrNotHere, *ledger.Held, and those of the connection
-// and the context. Other ledger errors are logged and never stop a restore.
+// The results are valid even if there is an error. The error wraps [ErrNoCopy],
+// [ErrNoRange], [ErrAmbiguous], [ErrPointsUnknown], [ErrOtherLog], [store.ErrMissing],
+// [connect.ErrNotHere] or [*ledger.Held], or comes from the connection or the context.
+// Other ledger errors are logged and never stop a restore.
 func Restore(ctx context.Context, o RestoreOrder) ([]Restored, error) {
 	if drivers.For(o.Target).Info().Migrates {
 		return nil, fmt.Errorf("restoring on %s: %w", o.Target, connect.ErrNoStores)
 	}
-	o.Lease = cmp.Or(o.Lease, defaultLease)
+	o.Lease = cmp.Or(o.Lease, DefaultLeaseDuration)
 	o.By = cmp.Or(o.By, o.Host, "mqhk")
-	r := &restorer{planner: newPlanner(o.Order), order: o}
+	r := &restorer{runner: newRunner(o.Order), opts: o}
 	if o.Gate.Mode() != connect.Apply {
-		return r.list(ctx)
+		return r.dryRun(ctx)
 	}
-	var lease *claim // keeps applies off the target
+	var lease *Lease // keeps applies off the target
 	var held *ledger.Held
 	r.tryLedger(func() (err error) {
-		lease, err = r.claimed(ctx, ledger.Firing{Target: o.Target.Name, Task: ApplyTask, Policy: restoring})
+		lease, err = r.AcquireLease(ctx, ledger.Firing{Target: o.Target.Name, Task: ApplyTask, Policy: RestoreTask})
 		if errors.As(err, &held) {
 			return nil
 		}
@@ -93,7 +92,7 @@ func Restore(ctx context.Context, o RestoreOrder) ([]Restored, error) {
 		outcome = Failed
 	}
 	if lease != nil {
-		r.release(ctx, lease, outcome)
+		r.ReleaseLease(ctx, lease, outcome)
 	}
 	return list, err
 }
@@ -108,47 +107,47 @@ func (r *restorer) tryLedger(update func() error) {
 	if err != nil && !r.unrecorded {
 		r.unrecorded = true
 		r.Log.Warn("this restore is not recorded and its segments may not be held; once the ledger works again, run mqhk hold before the next apply",
-			"target", r.order.Target.Name, "err", err)
+			"target", r.opts.Target.Name, "err", err)
 	}
 }
 
-// restorer is a restore on its way.
+// restorer holds the state of one restore.
 type restorer struct {
-	*planner
-	order RestoreOrder
-	hold  int64 // that keeps what was restored so far; 0: none yet
+	*runner
+	opts   RestoreOrder
+	holdID int64 // the hold that this restore placed, or 0
 
 	unrecorded bool // a ledger update failed
 }
 
-// list gives what would be restored.
-func (r *restorer) list(ctx context.Context) ([]Restored, error) {
-	seen, wanted, list, err := r.choose(ctx)
+// dryRun returns what would be restored.
+func (r *restorer) dryRun(ctx context.Context) ([]Restored, error) {
+	seen, wanted, list, err := r.selectSegments(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, k := range wanted {
-		list = append(list, r.intended(seen, k))
+		list = append(list, r.plannedResult(seen, k))
 	}
 	return list, nil
 }
 
-// choose observes the target and finds what is wanted. What is needed and in
-// no store stands in the list as failed.
-func (r *restorer) choose(ctx context.Context) (look, []stored, []Restored, error) {
+// selectSegments observes the target and returns the stored segments to restore, and a
+// failed result for each required segment that has no copy.
+func (r *restorer) selectSegments(ctx context.Context) (Snapshot, []storedSegment, []Restored, error) {
 	seen, err := r.observe(ctx)
 	if err != nil {
 		return seen, nil, nil, err
 	}
 	if why := seen.NotLocal; why != "" {
-		return seen, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.order.Target, connect.ErrNotHere, why)
+		return seen, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.opts.Target, connect.ErrNotHere, why)
 	}
-	ofAnyLog := ordered(copiesIn(ctx, r.Keepers, r.order.Store, r.order.Target.Name, r.Log), seen)
-	all, err := restorableExtents(ofAnyLog, seen, r.order.Segments)
+	ofAnyLog := sortStored(listStored(ctx, r.Keepers, r.opts.Store, r.opts.Target.Name, r.Log), seen)
+	all, err := restorableExtents(ofAnyLog, seen, r.opts.Segments)
 	if err != nil {
 		return seen, nil, nil, err
 	}
-	wanted, err := named(all, r.order.Segments)
+	wanted, err := selectByName(all, r.opts.Segments)
 	missingStore := r.missingStore(ctx)
 	if errors.Is(err, ErrNoCopy) {
 		err = cmp.Or(missingStore, err)
@@ -156,56 +155,56 @@ func (r *restorer) choose(ctx context.Context) (look, []stored, []Restored, erro
 	if err != nil {
 		return seen, nil, nil, err
 	}
-	list := rangeGaps(all, seen, r.order.Segments)
-	if !r.order.Needed {
+	list := rangeGaps(all, seen, r.opts.Segments)
+	if !r.opts.Needed {
 		return seen, wanted, list, nil
 	}
 	if !r.hasRecoveryPoints(seen) {
-		return seen, nil, nil, cmp.Or(missingStore, fmt.Errorf("restoring on %s: %w", r.order.Target, ErrPointsUnknown))
+		return seen, nil, nil, cmp.Or(missingStore, fmt.Errorf("restoring on %s: %w", r.opts.Target, ErrPointsUnknown))
 	}
-	missing, nowhere := needed(all, seen, r.order.For)
-	for _, l := range nowhere {
-		one := l.restored()
-		one.Evidence += l.otherLogHint(ofAnyLog)
+	required, unavailable := selectRequired(all, seen, r.opts.For)
+	for _, gap := range unavailable {
+		result := gap.result()
+		result.Evidence += gap.otherLogHint(ofAnyLog)
 		if missingStore != nil {
-			one.Evidence = "needed and not on the system; " + missingStore.Error()
+			result.Evidence = "required but not on the system; " + missingStore.Error()
 		}
-		list = append(list, one)
+		list = append(list, result)
 	}
-	return seen, merged(all, wanted, missing), list, nil
+	return seen, union(all, wanted, required), list, nil
 }
 
-// intended says what is sent for one segment, or why nothing is.
-func (r *restorer) intended(seen look, k stored) Restored {
-	one := Restored{Segment: k.id(), Copy: k.copies[0], State: plugins.Planned}
-	if s, there := seen.segment(k.id()); there && s.State.Readable() {
-		one.State, one.Evidence = plugins.Skipped, "it is on the system already, "+s.State.String()
-		if p, known := seen.Segments[k.id()]; !known || !p.CopiedBy(one.Copy) {
-			one.State, one.Evidence = plugins.Failed, fmt.Sprintf("another of that name is on the system%s; the copy is of %s", since(s.Opened), k.which())
+// plannedResult returns the commands that restore a segment, or why it is not restored.
+func (r *restorer) plannedResult(seen Snapshot, k storedSegment) Restored {
+	result := Restored{Segment: k.id(), Copy: k.copies[0], State: plugins.Planned}
+	if s, exists := seen.Segment(k.id()); exists && s.State.Readable() {
+		result.State, result.Evidence = plugins.Skipped, "already on the system, "+s.State.String()
+		if p, known := seen.Segments[k.id()]; !known || !p.CopiedBy(result.Copy) {
+			result.State, result.Evidence = plugins.Failed, fmt.Sprintf("a different segment with this name is on the system%s; the copy is of %s", attachedSuffix(s.Opened), k.describe())
 		}
-		return one
+		return result
 	}
-	commands, err := drivers.For(r.order.Target).RestoreCommands(k.id(), r.Stores[one.Copy.Store])
+	commands, err := drivers.For(r.opts.Target).RestoreCommands(k.id(), r.Stores[result.Copy.Store])
 	if err != nil {
-		one.State, one.Evidence = plugins.Failed, err.Error()
+		result.State, result.Evidence = plugins.Failed, err.Error()
 	}
 	for _, c := range commands {
-		one.Statements = append(one.Statements, c.Text)
+		result.Statements = append(result.Statements, c.Text)
 	}
 	if seen.Directory != "" {
-		one.Path = mq.JoinPath(seen.Directory, k.id().Name)
+		result.Path = mq.JoinPath(seen.Directory, k.id().Name)
 	}
-	return one
+	return result
 }
 
 // restoreAll restores the selected segments and records that if the ledger works.
 func (r *restorer) restoreAll(ctx context.Context) (list []Restored, err error) {
-	writer, err := r.Gate.Writer(ctx, r.order.Target, drivers.For(r.order.Target))
+	writer, err := r.Gate.Writer(ctx, r.opts.Target, drivers.For(r.opts.Target))
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, writer.Close()) }()
-	seen, wanted, list, err := r.choose(ctx)
+	seen, wanted, list, err := r.selectSegments(ctx)
 	if err == nil {
 		err = r.checkLogContent(ctx, writer, seen, wanted)
 	}
@@ -213,59 +212,59 @@ func (r *restorer) restoreAll(ctx context.Context) (list []Restored, err error) 
 		return list, err
 	}
 	if !r.unrecorded { // only with the lease
-		r.tryLedger(func() error { return r.tidyUp(ctx, writer) })
+		r.tryLedger(func() error { return r.cleanUpInterrupted(ctx, writer) })
 	}
 	list = append(list, r.damagedOnSystem(ctx, writer, seen)...)
 	if len(wanted) == 0 {
 		return list, nil
 	}
 	for _, k := range wanted {
-		one := r.intended(seen, k)
-		if one.State == plugins.Skipped && seen.Directory != "" {
-			one.State, one.Evidence = r.compareExtent(ctx, writer, one.Copy)
+		result := r.plannedResult(seen, k)
+		if result.State == plugins.Skipped && seen.Directory != "" {
+			result.State, result.Evidence = r.compareExtent(ctx, writer, result.Copy)
 		}
-		list = append(list, one)
+		list = append(list, result)
 	}
-	record := r.begun(wanted, list)
-	r.tryLedger(func() error { return r.Ledger.Begin(ctx, record) })
+	rec := r.newRecord(wanted, list)
+	r.tryLedger(func() error { return r.Ledger.Begin(ctx, rec) })
 	// Hold the whole log first, in case this process dies halfway.
-	r.tryLedger(func() error { return r.keep(ctx, seen, recovery.SegmentID{QueueManager: r.order.Target.Name}) })
-	err = r.bringBack(ctx, writer, wanted, list[len(list)-len(wanted):])
+	r.tryLedger(func() error { return r.replaceHold(ctx, seen, recovery.SegmentID{QueueManager: r.opts.Target.Name}) })
+	err = r.restoreInOrder(ctx, writer, wanted, list[len(list)-len(wanted):])
 	ctx = context.WithoutCancel(ctx)
 	if err == nil {
 		r.tryLedger(func() error { return r.holdRestored(ctx, seen, list) })
 	}
-	ended(&record, list, r.Now())
-	r.tryLedger(func() error { return r.Ledger.Finish(ctx, record) })
+	finishRestoreRecord(&rec, list, r.Now())
+	r.tryLedger(func() error { return r.Ledger.Finish(ctx, rec) })
 	return list, err
 }
 
 // compareExtent decides the outcome for an extent that is already in the log
 // directory: skipped if it is identical to the copy, otherwise failed.
 func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, c recovery.Copy) (state plugins.State, evidence string) {
-	switch err := r.sameAsCopy(ctx, writer, c); {
-	case errors.Is(err, errOther):
+	switch err := r.CompareWithCopy(ctx, writer, c); {
+	case errors.Is(err, ErrContentDiffers):
 		return plugins.Failed, "the file exists and differs from the copy; if it is damaged, move it out of the log directory and restore again"
 	case err != nil:
 		return plugins.Failed, "the file exists and cannot be compared with the copy: " + err.Error()
 	}
-	return plugins.Skipped, "it is on the system already, identical to the copy"
+	return plugins.Skipped, "already on the system and identical to the copy"
 }
 
 // damagedOnSystem returns the needed extents that are in the log directory but
 // differ from their copies.
-func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, seen look) []Restored {
-	if !r.order.Needed || seen.Directory == "" {
+func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, seen Snapshot) []Restored {
+	if !r.opts.Needed || seen.Directory == "" {
 		return nil
 	}
 	var list []Restored
-	inv := onlyFor(seen.Inventories, r.order.For)[0]
+	inv := filterRanges(seen.Inventories, r.opts.For)[0]
 	for _, s := range inv.Segments {
-		needed := slices.ContainsFunc(inv.Needs, func(n recovery.Need) bool { return n.Kind != recovery.Hold && n.From <= s.To })
-		if !needed || s.State == recovery.Absent {
+		isRequired := slices.ContainsFunc(inv.Needs, func(n recovery.Need) bool { return n.Kind != recovery.Hold && n.From <= s.To })
+		if !isRequired || s.State == recovery.Absent {
 			continue
 		}
-		if c, ok := seen.copyOf(s.ID); ok {
+		if c, ok := seen.VerifiedCopy(s.ID); ok {
 			if state, evidence := r.compareExtent(ctx, writer, c); state == plugins.Failed {
 				list = append(list, Restored{Segment: s.ID, Copy: c, State: state, Evidence: evidence})
 			}
@@ -274,61 +273,60 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 	return list
 }
 
-// bringBack restores one segment after the other. After a failure the rest is not
-// tried: an older receiver joins the chain in front of a newer one. The error
-// is that of the context.
-func (r *restorer) bringBack(ctx context.Context, writer connect.Writer, wanted []stored, list []Restored) error {
-	stop := ""
+// restoreInOrder restores the segments one by one and stops at the first failure, because
+// an older receiver can join the chain only in front of a newer one. The error is the
+// context's.
+func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wanted []storedSegment, list []Restored) error {
+	stopReason := ""
 	for i := range list {
-		one := &list[i]
-		if one.State == plugins.Planned && stop != "" {
-			one.State, one.Evidence = plugins.Skipped, stop
+		result := &list[i]
+		if result.State == plugins.Planned && stopReason != "" {
+			result.State, result.Evidence = plugins.Skipped, stopReason
 			continue
 		}
-		if one.State == plugins.Planned {
-			if err := r.restore(ctx, writer, wanted[i], one); err != nil {
+		if result.State == plugins.Planned {
+			if err := r.restoreSegment(ctx, writer, wanted[i], result); err != nil {
 				return err
 			}
 		}
-		if one.State == plugins.Failed {
-			stop = one.Segment.String() + " before it was not restored"
+		if result.State == plugins.Failed {
+			stopReason = result.Segment.String() + ", which is newer, was not restored"
 		}
 	}
 	return nil
 }
 
-// restore brings one segment back.
-func (r *restorer) restore(ctx context.Context, writer connect.Writer, k stored, one *Restored) error {
+func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, k storedSegment, result *Restored) error {
 	if ctx.Err() != nil {
-		one.State, one.Evidence = plugins.Skipped, "not attempted"
+		result.State, result.Evidence = plugins.Skipped, "not attempted"
 		return context.Cause(ctx)
 	}
-	copied, err := r.fromAny(ctx, writer, k)
-	one.Copy, one.State = copied, plugins.Done
-	one.Evidence = fmt.Sprintf("from store %s, SHA-256 %s", copied.Store, copied.SHA256)
+	copied, err := r.restoreFromAnyStore(ctx, writer, k)
+	result.Copy, result.State = copied, plugins.Done
+	result.Evidence = fmt.Sprintf("from store %s, SHA-256 %s", copied.Store, copied.SHA256)
 	if err != nil {
-		one.State, one.Evidence = plugins.Failed, err.Error()
+		result.State, result.Evidence = plugins.Failed, err.Error()
 	}
 	return nil
 }
 
-// holdRestored keeps the log from the oldest restored segment on, in place of
-// all of it; where nothing was restored nothing is held any more.
-func (r *restorer) holdRestored(ctx context.Context, seen look, list []Restored) error {
+// holdRestored replaces the hold on the whole log with one from the oldest restored
+// segment onwards, or lifts it if nothing was restored.
+func (r *restorer) holdRestored(ctx context.Context, seen Snapshot, list []Restored) error {
 	for i := len(list) - 1; i >= 0; i-- { // they are restored newest first
 		if list[i].State == plugins.Done {
-			return r.keep(ctx, seen, list[i].Segment)
+			return r.replaceHold(ctx, seen, list[i].Segment)
 		}
 	}
-	return r.Ledger.LiftHold(ctx, r.hold, r.By)
+	return r.Ledger.LiftHold(ctx, r.holdID, r.By)
 }
 
-// fromAny restores from the first copy that is whole. One that is not is
-// marked as damaged in its store.
-func (r *restorer) fromAny(ctx context.Context, writer connect.Writer, k stored) (recovery.Copy, error) {
+// restoreFromAnyStore restores from the first intact copy. A damaged copy is marked in
+// its store.
+func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Writer, k storedSegment) (recovery.Copy, error) {
 	var problems []error
 	for _, c := range k.copies {
-		damaged, err := r.from(ctx, writer, c)
+		damaged, err := r.restoreCopy(ctx, writer, c)
 		if err == nil {
 			return c, nil
 		}
@@ -340,63 +338,63 @@ func (r *restorer) fromAny(ctx context.Context, writer connect.Writer, k stored)
 	return k.copies[0], errors.Join(problems...)
 }
 
-// from restores one copy, and tells whether it was the copy that was bad.
-func (r *restorer) from(ctx context.Context, writer connect.Writer, c recovery.Copy) (damaged bool, err error) {
-	keeper := r.Keepers[c.Store]
-	content, err := keeper.Open(ctx, c)
+// restoreCopy restores one copy, and reports whether a failure was the copy's fault.
+func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) (damaged bool, err error) {
+	backend := r.Keepers[c.Store]
+	content, err := backend.Open(ctx, c)
 	if err != nil {
 		return true, err
 	}
-	read := &watched{Reader: content}
-	_, err = writer.Restore(ctx, c, r.Stores[c.Store], read)
+	reader := &errorRecordingReader{Reader: content}
+	_, err = writer.Restore(ctx, c, r.Stores[c.Store], reader)
 	err = errors.Join(err, content.Close())
-	damaged = errors.Is(read.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
+	damaged = errors.Is(reader.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
 	if damaged {
-		if why := keeper.Verify(ctx, c); why != nil {
-			r.Log.Warn("the copy is damaged", "store", c.Store, "segment", c.Segment.String(), "err", why)
+		if verifyErr := backend.Verify(ctx, c); verifyErr != nil {
+			r.Log.Warn("the copy is damaged", "store", c.Store, "segment", c.Segment.String(), "err", verifyErr)
 		}
 	}
 	return damaged, err
 }
 
-// watched remembers why reading ended, whatever a writer makes of it.
-type watched struct {
+// errorRecordingReader remembers a read error, whatever the writer does with it.
+type errorRecordingReader struct {
 	io.Reader
 	err error
 }
 
-func (w *watched) Read(b []byte) (n int, err error) {
-	n, err = w.Reader.Read(b)
+func (r *errorRecordingReader) Read(b []byte) (n int, err error) {
+	n, err = r.Reader.Read(b)
 	if err != nil && err != io.EOF {
-		w.err = err
+		r.err = err
 	}
 	return n, err
 }
 
-// keep holds the target's log from a segment on, or all of it where it has no
-// name, and lifts the hold that this restore had before.
-func (r *restorer) keep(ctx context.Context, seen look, id recovery.SegmentID) error {
+// replaceHold holds the log from a segment onwards, or all of it if id has no name, and
+// then lifts this restore's previous hold.
+func (r *restorer) replaceHold(ctx context.Context, seen Snapshot, id recovery.SegmentID) error {
 	now := r.Now()
 	for _, inv := range seen.Inventories {
 		if inv.QueueManager == id.QueueManager && !inv.Observed.IsZero() {
 			now = inv.Observed
 		}
 	}
-	until := r.order.Until
+	until := r.opts.Until
 	if until.IsZero() {
-		until = now.Add(DefaultHeld)
+		until = now.Add(DefaultHoldDuration)
 	}
 	hold, err := r.Ledger.AddHold(ctx, ledger.Hold{
-		Target: r.order.Target.Name, Since: now, Until: until, UntilStart: true,
+		Target: r.opts.Target.Name, Since: now, Until: until, UntilStart: true,
 		Library: id.Library, Segment: id.Name, Reason: "restored", By: r.By,
 	})
 	if err != nil {
 		return err
 	}
-	before := r.hold
-	r.hold = hold.ID
-	if before == 0 {
+	previous := r.holdID
+	r.holdID = hold.ID
+	if previous == 0 {
 		return nil
 	}
-	return r.Ledger.LiftHold(ctx, before, r.By)
+	return r.Ledger.LiftHold(ctx, previous, r.By)
 }

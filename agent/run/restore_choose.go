@@ -17,80 +17,79 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// The errors of what is to be restored, to be told by errors.Is.
+// Errors from selecting the segments to restore.
 var (
 	ErrNoCopy    = errors.New("no store has a verified copy of it")
-	ErrNoRange   = errors.New("not a range of copies")
-	ErrAmbiguous = errors.New("the stores have several segments of that name, and none that joins the chain")
+	ErrNoRange   = errors.New("invalid range")
+	ErrAmbiguous = errors.New("the stores have several segments with this name, and none belongs to the current chain")
 )
 
-// stored is a segment with its copies, one in each store that has it.
-type stored struct {
+// storedSegment is a segment with its copies, one from each store that has it.
+type storedSegment struct {
 	opened, closed mq.Stamp
-	copies         []recovery.Copy // in the order of the stores' names; never empty
-	place          int             // its place among those that join the chain, oldest first, from 1; 0: it is none of them
+	copies         []recovery.Copy // sorted by store name; never empty
+	position       int             // in the current chain, oldest first, from 1; 0 if not in it
 	explicit       bool            // selected by checksum, whichever log it belongs to
 }
 
-func (k stored) id() recovery.SegmentID { return k.copies[0].Segment }
-func (k stored) key() observe.CopyKey   { return observe.KeyOf(k.copies[0]) }
+func (k storedSegment) id() recovery.SegmentID { return k.copies[0].Segment }
+func (k storedSegment) key() observe.CopyKey   { return observe.KeyOf(k.copies[0]) }
 
-// copiesIn gives what the stores have of a queue manager. Names come again
-// (case 5), so that there may be several segments of one name. A manifest that
-// can't be read does not keep the others from being restored.
-func copiesIn(ctx context.Context, stores map[string]store.Store, only, queueManager string, log *slog.Logger) []stored {
+// listStored returns a queue manager's segments in the stores. Names are reused, so
+// several may have the same name. Unreadable manifests are skipped.
+func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, queueManager string, log *slog.Logger) []storedSegment {
 	found := make(map[observe.CopyKey][]recovery.Copy)
 	for name, s := range stores {
-		if only != "" && only != name {
+		if onlyStore != "" && onlyStore != name {
 			continue
 		}
 		for c, err := range s.List(ctx, queueManager) {
 			switch {
 			case err != nil:
-				log.Warn("a copy can't be read", "store", name, "err", err)
+				log.Warn("cannot read a stored copy", "store", name, "err", err)
 			case c.Verified && c.Segment.QueueManager == queueManager:
 				found[observe.KeyOf(c)] = append(found[observe.KeyOf(c)], c)
 			}
 		}
 	}
-	all := make([]stored, 0, len(found))
+	all := make([]storedSegment, 0, len(found))
 	for _, copies := range found {
 		slices.SortFunc(copies, func(a, b recovery.Copy) int { return strings.Compare(a.Store, b.Store) })
 		opened, errOpened := mq.ParseStamp(copies[0].Opened)
 		closed, errClosed := mq.ParseStamp(copies[0].Closed)
-		if errOpened == nil && errClosed == nil { // else nothing tells which segment of that name it is
-			all = append(all, stored{opened: opened, closed: closed, copies: copies})
+		if errOpened == nil && errClosed == nil { // otherwise the segment cannot be identified
+			all = append(all, storedSegment{opened: opened, closed: closed, copies: copies})
 		}
 	}
 	return all
 }
 
-// ordered sorts copies oldest first. Those that the observation placed in the log
-// keep that order, even if the clock was set back. The observation only places
-// copies that are needed or on the system, so the other copies of this log are
-// merged in by time and number. Copies of other logs come first.
-func ordered(all []stored, seen look) []stored {
-	places := make(map[observe.CopyKey]int)
+// sortStored sorts segments oldest first. Those that the snapshot placed in the log keep
+// that order, even if the clock was set back. The snapshot only places copies that are
+// required or on the system, so the other copies of this log are merged in by time and
+// number. Copies of other logs come first.
+func sortStored(all []storedSegment, seen Snapshot) []storedSegment {
+	positions := make(map[observe.CopyKey]int)
 	for _, inv := range seen.Inventories {
 		for _, c := range inv.Copies {
-			places[observe.KeyOf(c)] = len(places) + 1
+			positions[observe.KeyOf(c)] = len(positions) + 1
 		}
 	}
 	placedNames := make(map[recovery.SegmentID]bool)
 	for i := range all {
-		if all[i].place = places[all[i].key()]; all[i].place > 0 {
+		if all[i].position = positions[all[i].key()]; all[i].position > 0 {
 			placedNames[all[i].id()] = true
 		}
 	}
-	slices.SortFunc(all, func(a, b stored) int {
-		return cmp.Or(cmp.Compare(a.place, b.place), a.opened.Compare(b.opened.Time), inNumber(a, b),
+	slices.SortFunc(all, func(a, b storedSegment) int {
+		return cmp.Or(cmp.Compare(a.position, b.position), a.opened.Compare(b.opened.Time), compareNumbers(a, b),
 			strings.Compare(a.id().String(), b.id().String()), a.closed.Compare(b.closed.Time))
 	})
-	var sorted, unplaced []stored
+	var sorted, unplaced []storedSegment
 	for _, k := range all {
 		sameLog, _ := multi.SameLog(seen.Inventories[0].Incarnation, k.copies[0].Incarnation)
 		switch {
-		case k.place > 0:
+		case k.position > 0:
 			for len(unplaced) > 0 && unplaced[0].precedes(k) {
 				sorted, unplaced = append(sorted, unplaced[0]), unplaced[1:]
 			}
@@ -104,17 +103,16 @@ func ordered(all []stored, seen look) []stored {
 	return append(sorted, unplaced...)
 }
 
-// precedes reports whether k was written before other. Sequence numbers can be
-// reset, so they decide only within the hour that daylight saving time repeats.
-func (k stored) precedes(other stored) bool {
+// precedes reports whether seg was written before other. Sequence numbers can be reset,
+// so they decide only within the hour that daylight saving time repeats.
+func (k storedSegment) precedes(other storedSegment) bool {
 	later := k.opened.Sub(other.opened.Time)
-	return later < 0 || later <= time.Hour && inNumber(k, other) <= 0
+	return later < 0 || later <= time.Hour && compareNumbers(k, other) <= 0
 }
 
-// inNumber compares segments of which no time tells the order: extents by
-// their numbers, of which the first follows the last, receivers by their first
-// sequence number.
-func inNumber(a, b stored) int {
+// compareNumbers orders extents by their numbers, which wrap around, and receivers by
+// their first sequence number.
+func compareNumbers(a, b storedSegment) int {
 	_, from, errFrom := mq.ParseExtent(a.id().Name)
 	_, to, errTo := mq.ParseExtent(b.id().Name)
 	if errFrom == nil && errTo == nil {
@@ -123,39 +121,38 @@ func inNumber(a, b stored) int {
 	return cmp.Compare(a.key().First, b.key().First)
 }
 
-// which tells the segment from others of its name, for people.
-func (k stored) which() string {
+// describe distinguishes the segment from others with the same name.
+func (k storedSegment) describe() string {
 	if k.opened.IsZero() {
-		return "that of " + cmp.Or(k.copies[0].Incarnation, "a log that is not known")
+		return "a segment of " + cmp.Or(k.copies[0].Incarnation, "an unknown log")
 	}
-	return fmt.Sprintf("the one of %s to %s", k.opened, k.closed)
+	return fmt.Sprintf("the segment written from %s to %s", k.opened, k.closed)
 }
 
-// since says when a segment was opened, where that is known.
-func since(opened string) string {
+func attachedSuffix(opened string) string {
 	if opened == "" {
 		return ""
 	}
 	return ", attached " + opened
 }
 
-// named finds the copies that names and ranges ask for, each once, newest
-// first: a restored receiver joins the chain in front of a newer one
-// (reference, IBM i 5).
-func named(all []stored, wanted []string) ([]stored, error) {
+// selectByName returns the segments that the names and ranges select, without duplicates.
+// They are newest first, because a restored receiver joins the chain in front of a newer
+// one.
+func selectByName(all []storedSegment, arguments []string) ([]storedSegment, error) {
 	chosen := make(map[int]bool)
-	for _, want := range wanted {
-		first, last, isRange := strings.Cut(want, "..")
-		from, err := find(all, first)
+	for _, argument := range arguments {
+		first, last, isRange := strings.Cut(argument, "..")
+		from, err := findByName(all, first)
 		to := from
 		if err == nil && isRange {
-			to, err = find(all, last)
+			to, err = findByName(all, last)
 		}
 		switch {
 		case err != nil:
 			return nil, err
 		case to < from:
-			return nil, fmt.Errorf("%s: %w: %s is older than %s", want, ErrNoRange, last, first)
+			return nil, fmt.Errorf("%s: %w: %s is older than %s", argument, ErrNoRange, last, first)
 		}
 		for i := from; i <= to; i++ {
 			if all[i].id().Library == all[from].id().Library {
@@ -163,14 +160,14 @@ func named(all []stored, wanted []string) ([]stored, error) {
 			}
 		}
 	}
-	var list []stored
+	var list []storedSegment
 	names := make(map[recovery.SegmentID]bool)
 	for i := len(all) - 1; i >= 0; i-- {
 		if !chosen[i] {
 			continue
 		}
 		if id := all[i].id(); names[id] {
-			return nil, ambiguous(all, id)
+			return nil, ambiguousError(all, id)
 		}
 		names[all[i].id()] = true
 		list = append(list, all[i])
@@ -178,35 +175,35 @@ func named(all []stored, wanted []string) ([]stored, error) {
 	return list, nil
 }
 
-// find gives the place of a copy by NAME or LIBRARY/NAME, where there are
-// several of that name the one that joins the chain, or by its attach or detach
-// time too: NAME@2026-05-27T13:59:00.
-func find(all []stored, segment string) (int, error) {
-	name, isMeant := segment, func(stored) bool { return true }
+// findByName returns the index of the segment given as NAME or LIBRARY/NAME. Among
+// several with that name it prefers the one in the current chain. An attach or detach
+// time selects another: NAME@2026-05-27T13:59:00.
+func findByName(all []storedSegment, segment string) (int, error) {
+	name, matchesTime := segment, func(storedSegment) bool { return true }
 	if at := strings.LastIndexByte(segment, '@'); at >= 0 {
-		// A name may have an @ in it: only a time says that this is none of it.
-		if moment, err := mq.ParseStamp(segment[at+1:]); err == nil && !moment.IsZero() {
+		// A name may contain @, so the suffix counts only if it is a time.
+		if stamp, err := mq.ParseStamp(segment[at+1:]); err == nil && !stamp.IsZero() {
 			name = segment[:at]
-			isMeant = func(k stored) bool {
-				return k.opened.Second().Equal(moment.Second().Time) || k.closed.Second().Equal(moment.Second().Time)
+			matchesTime = func(k storedSegment) bool {
+				return k.opened.Second().Equal(stamp.Second().Time) || k.closed.Second().Equal(stamp.Second().Time)
 			}
 		}
 	}
-	var found, joined []int
+	var found, inChain []int
 	for i, k := range all {
 		if k.explicit && k.selectedBy(segment) {
 			return i, nil
 		}
 		id := k.id()
-		if id.Name != name && id.String() != name || !isMeant(k) {
+		if id.Name != name && id.String() != name || !matchesTime(k) {
 			continue
 		}
 		if len(found) > 0 && all[found[0]].id() != id {
-			return 0, fmt.Errorf("%s: copies are of several libraries: say LIBRARY/%s", segment, segment)
+			return 0, fmt.Errorf("%s: there are copies from several libraries; specify LIBRARY/%s", segment, segment)
 		}
 		found = append(found, i)
-		if k.place > 0 {
-			joined = append(joined, i)
+		if k.position > 0 {
+			inChain = append(inChain, i)
 		}
 	}
 	switch {
@@ -214,46 +211,44 @@ func find(all []stored, segment string) (int, error) {
 		return 0, fmt.Errorf("%s: %w", segment, ErrNoCopy)
 	case len(found) == 1:
 		return found[0], nil
-	case len(joined) == 1:
-		return joined[0], nil
+	case len(inChain) == 1:
+		return inChain[0], nil
 	}
-	return 0, ambiguous(all, all[found[0]].id())
+	return 0, ambiguousError(all, all[found[0]].id())
 }
 
-// ambiguous names the segments of one name, so that a person can say which is
-// meant.
-func ambiguous(all []stored, id recovery.SegmentID) error {
+// ambiguousError lists the segments that share a name, so that the operator can choose
+// one.
+func ambiguousError(all []storedSegment, id recovery.SegmentID) error {
 	var list []string
 	for _, k := range all {
 		if k.id() == id {
-			list = append(list, k.named())
+			list = append(list, k.qualifiedName())
 		}
 	}
-	return fmt.Errorf("%s: %w: say which by its attach or detach time, of %s", id, ErrAmbiguous, strings.Join(list, "; "))
+	return fmt.Errorf("%s: %w; select one by its attach or detach time: %s", id, ErrAmbiguous, strings.Join(list, "; "))
 }
 
-// named writes it so that find knows it again.
-func (k stored) named() string {
+// qualifiedName returns the name with the times that findByName accepts.
+func (k storedSegment) qualifiedName() string {
 	if k.opened.IsZero() {
-		return k.id().Name + " of " + k.which()
+		return k.id().Name + " of " + k.describe()
 	}
 	return fmt.Sprintf("%s@%s to %s", k.id().Name, k.opened.Format("2006-01-02T15:04:05"), k.closed.Format("2006-01-02T15:04:05"))
 }
 
-// needed gives the copies of all that some recovery reads and that is not on
-// the system, newest first, and what is in no store either.
-//
-// kind is the recovery that is meant: recovery.Restart or recovery.Media; none:
-// whatever is needed for anything.
-func needed(all []stored, seen look, kind recovery.NeedKind) (list []stored, nowhere []missing) {
-	placed := make(map[recovery.SegmentID]stored)
+// selectRequired returns the segments that a recovery requires and that are not on the
+// system, newest first: those that have a copy and those that do not. kind is
+// recovery.Restart, recovery.Media, or zero for every kind of recovery.
+func selectRequired(all []storedSegment, seen Snapshot, kind recovery.NeedKind) (list []storedSegment, unavailable []missingRange) {
+	placed := make(map[recovery.SegmentID]storedSegment)
 	for _, k := range all {
-		if k.place > 0 {
-			placed[k.id()] = k // of each name one joins the chain
+		if k.position > 0 {
+			placed[k.id()] = k // only one segment of each name is in the chain
 		}
 	}
-	everything := recovery.Promise{Strategy: recovery.Conservative}
-	for _, manager := range recovery.Decide(onlyFor(seen.Inventories, kind), everything).Managers {
+	keepAll := recovery.Promise{Strategy: recovery.Conservative}
+	for _, manager := range recovery.Decide(filterRanges(seen.Inventories, kind), keepAll).Managers {
 		for i := len(manager.Verdicts) - 1; i >= 0; i-- {
 			id := manager.Inventory.Segments[i].ID
 			k, known := placed[id]
@@ -261,40 +256,41 @@ func needed(all []stored, seen look, kind recovery.NeedKind) (list []stored, now
 			case kind == recovery.Archived && known:
 				list = append(list, k)
 			case kind == recovery.Archived, kind == recovery.Lost:
-				nowhere = appendMissing(nowhere, manager.Inventory.Segments[i])
+				unavailable = appendMissing(unavailable, manager.Inventory.Segments[i])
 			}
 		}
 	}
-	return list, nowhere
+	return list, unavailable
 }
 
-// onlyFor leaves of the needs those of one recovery, where one is meant. The
-// older of both points, where nothing else is known, stands for either.
-func onlyFor(inventories []recovery.Inventory, kind recovery.NeedKind) []recovery.Inventory {
+// filterRanges keeps only the required ranges of one kind of recovery. If there are none,
+// it uses the published point, which is the older of the restart and media recovery
+// points.
+func filterRanges(inventories []recovery.Inventory, kind recovery.NeedKind) []recovery.Inventory {
 	if kind == recovery.NeedUnknown {
 		return inventories
 	}
 	list := slices.Clone(inventories)
 	for i := range list {
-		other := func(n recovery.Need) bool {
+		isOtherKind := func(n recovery.Need) bool {
 			return n.Kind != kind && (kind != recovery.Restart || n.Kind != recovery.UnitOfWork)
 		}
-		needs := slices.DeleteFunc(slices.Clone(list[i].Needs), other)
-		if len(needs) == 0 {
-			needs = slices.DeleteFunc(slices.Clone(list[i].Needs), func(n recovery.Need) bool { return n.Kind != recovery.Published })
+		ranges := slices.DeleteFunc(slices.Clone(list[i].Needs), isOtherKind)
+		if len(ranges) == 0 {
+			ranges = slices.DeleteFunc(slices.Clone(list[i].Needs), func(n recovery.Need) bool { return n.Kind != recovery.Published })
 		}
-		list[i].Needs = needs
+		list[i].Needs = ranges
 	}
 	return list
 }
 
-// merged gives what is in either list, newest first, each once.
-func merged(all, a, b []stored) []stored {
+// union returns the segments in a or b, newest first, without duplicates.
+func union(all, a, b []storedSegment) []storedSegment {
 	chosen := make(map[observe.CopyKey]bool)
-	for _, k := range append(append([]stored{}, a...), b...) {
+	for _, k := range append(append([]storedSegment{}, a...), b...) {
 		chosen[k.key()] = true
 	}
-	var list []stored
+	var list []storedSegment
 	for i := len(all) - 1; i >= 0; i-- {
 		if chosen[all[i].key()] {
 			list = append(list, all[i])

@@ -49,9 +49,9 @@ func kept(words string) recovery.Copy {
 func TestChosenByName(t *testing.T) {
 	own := []recovery.Copy{kept("1 08:00 09:00 1 10"), kept("2 09:00 10:00 11 20"), kept("3 10:00 04:00 21 30"), kept("4 04:00 05:00 31 40")}
 	others := []recovery.Copy{kept("2 09:00 10:30 11 20"), kept("3 10:30 11:00 21 30"), kept("6 12:00 13:00 51 60"), kept("7 13:00 14:00 61 70"), kept("7 13:00 15:00 61 80")}
-	seen := look{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: own}}}}
+	seen := Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: own}}}}
 	copies := listing{copies: append(append([]recovery.Copy{}, others...), own...)}
-	all := ordered(copiesIn(t.Context(), map[string]store.Store{"vault": copies}, "", "Q", slog.New(slog.DiscardHandler)), seen)
+	all := sortStored(listStored(t.Context(), map[string]store.Store{"vault": copies}, "", "Q", slog.New(slog.DiscardHandler)), seen)
 	tests := []struct {
 		wanted string
 		want   string // names and attach times, newest first
@@ -74,7 +74,7 @@ func TestChosenByName(t *testing.T) {
 		{wanted: "AMQA000004..AMQA000002", err: ErrNoRange},
 	}
 	for _, test := range tests {
-		list, err := named(all, []string{test.wanted})
+		list, err := selectByName(all, []string{test.wanted})
 		var got []string
 		for _, k := range list {
 			got = append(got, strings.TrimPrefix(k.id().Name, "AMQA00000")+" to "+k.closed.Format("15:04"))
@@ -83,7 +83,7 @@ func TestChosenByName(t *testing.T) {
 			t.Errorf("%s: %s, %v; want %s, %v", test.wanted, text, err, test.want, test.err)
 		}
 	}
-	_, err := named(all, []string{"AMQA000007"})
+	_, err := selectByName(all, []string{"AMQA000007"})
 	if want := "AMQA000007@2026-05-27T13:00:00 to 2026-05-27T14:00:00; AMQA000007@2026-05-27T13:00:00 to 2026-05-27T15:00:00"; !strings.Contains(err.Error(), want) {
 		t.Errorf("%v, want %s", err, want)
 	}
@@ -93,9 +93,9 @@ func TestChosenByName(t *testing.T) {
 func TestRangeAroundPresentSegment(t *testing.T) {
 	copies := []recovery.Copy{kept("1 08:00 09:00 1 10"), kept("2 09:00 10:00 11 20"), kept("3 10:00 11:00 21 30"), kept("4 11:00 12:00 31 40")}
 	for present := range copies {
-		seen := look{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: copies[present : present+1]}}}}
-		all := copiesIn(t.Context(), map[string]store.Store{"vault": listing{copies: copies}}, "", "Q", slog.New(slog.DiscardHandler))
-		list, err := named(ordered(all, seen), []string{"AMQA000001..AMQA000003"})
+		seen := Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: copies[present : present+1]}}}}
+		all := listStored(t.Context(), map[string]store.Store{"vault": listing{copies: copies}}, "", "Q", slog.New(slog.DiscardHandler))
+		list, err := selectByName(sortStored(all, seen), []string{"AMQA000001..AMQA000003"})
 		got := ""
 		for _, k := range list {
 			got += strings.TrimPrefix(k.id().Name, "AMQA00000")

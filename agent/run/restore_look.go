@@ -23,23 +23,23 @@ var ErrPointsUnknown = errors.New("the recovery points are not available from th
 // its recovery points. If the ledger does not have them either, those in the
 // newest manifest are used: points only move forward, so they cover all that a
 // recovery reads.
-func (r *restorer) observe(ctx context.Context) (seen look, err error) {
-	connectErr := r.observing(ctx, r.order.Target, func(o *observation) {
-		seen, err = lookAt(ctx, restoreQuerier{Asker: o.view()}, r.order.Target, platform.Retention{})
+func (r *restorer) observe(ctx context.Context) (seen Snapshot, err error) {
+	connectErr := r.Observe(ctx, r.opts.Target, func(o *QueryCache) {
+		seen, err = Take(ctx, restoreQuerier{Asker: o.View()}, r.opts.Target, platform.Retention{})
 		if err == nil && !r.hasRecoveryPoints(seen) {
-			seen, err = lookAt(ctx, restoreQuerier{o.view(), r.manifestHistory(ctx)}, r.order.Target, platform.Retention{})
+			seen, err = Take(ctx, restoreQuerier{o.View(), r.manifestHistory(ctx)}, r.opts.Target, platform.Retention{})
 		}
 	})
 	return seen, errors.Join(connectErr, err)
 }
 
 // hasRecoveryPoints reports whether it is known where the requested recoveries start.
-func (r *restorer) hasRecoveryPoints(seen look) bool {
+func (r *restorer) hasRecoveryPoints(seen Snapshot) bool {
 	known := make(map[recovery.NeedKind]bool)
 	for _, n := range seen.Inventories[0].Needs {
 		known[n.Kind] = true
 	}
-	return known[recovery.Published] || known[r.order.For] || known[recovery.Restart] && known[recovery.Media]
+	return known[recovery.Published] || known[r.opts.For] || known[recovery.Restart] && known[recovery.Media]
 }
 
 // manifestHistory returns the recovery points in the target's newest manifest as
@@ -51,7 +51,7 @@ func (r *restorer) manifestHistory(ctx context.Context) []byte {
 		if !ok {
 			continue
 		}
-		for e, err := range catalogue.Entries(ctx, r.order.Target.Name) {
+		for e, err := range catalogue.Entries(ctx, r.opts.Target.Name) {
 			if err == nil && e.Manifest.Made.After(newest.Made) {
 				newest = e.Manifest
 			}
@@ -72,14 +72,14 @@ type restoreQuerier struct {
 }
 
 func (r restoreQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	answer, err := r.Asker.Ask(ctx, q)
+	response, err := r.Asker.Ask(ctx, q)
 	switch {
 	case q.Language == mq.Store && errors.As(err, new(*mq.Failed)):
-		return answer, nil
-	case q.Language == mq.History && (err != nil || bytes.Count(answer.Body, []byte("\n")) <= 1):
+		return response, nil
+	case q.Language == mq.History && (err != nil || bytes.Count(response.Body, []byte("\n")) <= 1):
 		return mq.Answer{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
 	}
-	return answer, err
+	return response, err
 }
 
 // missingStore returns an error if a store that may have the target's copies is
@@ -87,10 +87,10 @@ func (r restoreQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, erro
 func (r *restorer) missingStore(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(r.Keepers)) {
 		catalogue, ok := r.Keepers[name].(store.Catalogue)
-		if !ok || r.order.Store != "" && r.order.Store != name {
+		if !ok || r.opts.Store != "" && r.opts.Store != name {
 			continue
 		}
-		err := Knowledge{r.Ledger, r.Keepers}.CheckStore(ctx, name, r.order.Target.Name)
+		err := Knowledge{r.Ledger, r.Keepers}.CheckStore(ctx, name, r.opts.Target.Name)
 		if r.Ledger == nil {
 			err = catalogue.CheckExists("")
 		}

@@ -9,21 +9,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// missing is what is needed and nowhere: one segment, or a run of extents, of which
-// every number between its ends is missing.
-type missing struct {
+// missingRange is a required segment, or a run of consecutive extents, that is neither on
+// the system nor in a store.
+type missingRange struct {
 	first, last recovery.SegmentID
 	count       int // of extents
 }
 
-// appendMissing adds a segment to what is lost, newest first. An inventory has the
-// ends of a run of lost extents; positions in it count extents.
-func appendMissing(list []missing, s recovery.Segment) []missing {
+// appendMissing adds a segment to a list that is ordered newest first, merging adjacent
+// extents. An inventory lists only the ends of a run of missing extents; its positions
+// count extents.
+func appendMissing(list []missingRange, s recovery.Segment) []missingRange {
 	kind, number, err := mq.ParseExtent(s.ID.Name)
 	if err != nil || kind != mq.LogExtent {
-		return append(list, missing{s.ID, s.ID, 1})
+		return append(list, missingRange{s.ID, s.ID, 1})
 	}
-	run := missing{s.ID, s.ID, 1}
+	run := missingRange{s.ID, s.ID, 1}
 	if s.To > s.From {
 		run.count = int(s.To-s.From) + 1
 		run.last.Name = mq.ExtentName(number + run.count - 1)
@@ -39,15 +40,15 @@ func appendMissing(list []missing, s recovery.Segment) []missing {
 	return append(list, run)
 }
 
-func (m missing) restored() Restored {
-	one := Restored{Segment: m.first, State: plugins.Failed, Evidence: "it is needed, and neither on the system nor in a store"}
+func (m missingRange) result() Restored {
+	result := Restored{Segment: m.first, State: plugins.Failed, Evidence: "required, but neither on the system nor in a store"}
 	if m.count > 1 {
-		one.Last, one.Evidence = m.last, fmt.Sprintf("%d extents are needed, and neither on the system nor in a store", m.count)
+		result.Last, result.Evidence = m.last, fmt.Sprintf("%d extents are required, but neither on the system nor in a store", m.count)
 	}
-	return one
+	return result
 }
 
-// Name names the segment, or the first and the last of several.
+// Name returns the name of the segment, or the first and last names of a range.
 func (r Restored) Name() string {
 	if r.Last == (recovery.SegmentID{}) {
 		return r.Segment.String()
@@ -57,7 +58,7 @@ func (r Restored) Name() string {
 
 // otherLogHint explains how to restore missing extents that were archived before
 // a log reset. After a backup was restored, those copies are the right ones.
-func (m missing) otherLogHint(all []stored) string {
+func (m missingRange) otherLogHint(all []storedSegment) string {
 	hint := ""
 	for _, k := range all {
 		if c := k.copies[0]; k.id() == m.first && k.opened.IsZero() {
@@ -70,7 +71,7 @@ func (m missing) otherLogHint(all []stored) string {
 
 // rangeGaps returns a failure for each place where a requested range skips
 // segments that have no verified copy and are not on the system.
-func rangeGaps(all []stored, seen look, arguments []string) []Restored {
+func rangeGaps(all []storedSegment, seen Snapshot, arguments []string) []Restored {
 	// Extents are numbered by their names, receivers by their journal entries.
 	onSystem := make(map[string]uint64) // last number, by first
 	for _, p := range seen.Segments {
@@ -78,7 +79,7 @@ func rangeGaps(all []stored, seen look, arguments []string) []Restored {
 	}
 	var gaps []Restored
 	for _, argument := range arguments {
-		list, _ := named(all, []string{argument}) // newest first; validated by the caller
+		list, _ := selectByName(all, []string{argument}) // newest first; validated by the caller
 		for i := 1; i < len(list); i++ {
 			older, newer := list[i], list[i-1]
 			last := older.key().Last

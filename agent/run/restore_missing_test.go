@@ -30,13 +30,13 @@ func TestMissingIsNamedWhole(t *testing.T) {
 		"receivers":       {[]recovery.Segment{absent("AMQA000005", 50, 60), absent("AMQA000002", 20, 30)}, "AMQA000005: it; AMQA000002: it"},
 		"nothing at all ": {nil, ""},
 	} {
-		var list []missing
+		var list []missingRange
 		for _, s := range test.newestFirst {
 			list = appendMissing(list, s)
 		}
 		var got []string
 		for _, m := range list {
-			one := m.restored()
+			one := m.result()
 			if one.State != plugins.Failed {
 				t.Errorf("%s: %s", name, one.State)
 			}
@@ -73,7 +73,7 @@ func TestPictureIsHeadedByTheLog(t *testing.T) {
 		"QMORDERS/AMQAJRN":             "QMORDERS/AMQAJRN",
 		"":                             "",
 	} {
-		if got := titleOf(recovery.Inventory{QueueManager: "QM1", Incarnation: incarnation}); got != want {
+		if got := chartTitle(recovery.Inventory{QueueManager: "QM1", Incarnation: incarnation}); got != want {
 			t.Errorf("%q: %q", incarnation, got)
 		}
 	}

@@ -15,19 +15,18 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// restoring is the mode of a restore in the ledger, and its task.
-const restoring = "restore"
+// Task is the task name and the mode of a restore in the ledger.
+const RestoreTask = "restore"
 
-// copyObject is the kind of the objects of a restore's record: the copies it
-// may take, each with its store.
+// copyObject is the kind of the objects in a restore's record: the candidate copies, each
+// with its store.
 const copyObject = "copy"
 
-// begun writes down what is to be restored. Its target has no time of
-// observation: a restore does not make a target known (Ledger.Known), since it
-// says nothing of what may go.
-func (r *restorer) begun(wanted []stored, list []Restored) record.Record {
+// newRecord returns the record of the planned restore. It has no observation time,
+// because a restore must not count as the target's first run (see Ledger.Known).
+func (r *restorer) newRecord(wanted []storedSegment, list []Restored) record.Record {
 	t := record.Target{
-		Name: r.order.Target.Name, Platform: string(r.order.Target.Platform), Policy: "by hand", Task: restoring,
+		Name: r.opts.Target.Name, Platform: string(r.opts.Target.Platform), Policy: "by hand", Task: RestoreTask,
 		Recovery: record.Recovery{Needs: []record.Point{}, Outlook: unknownOutlook()},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
@@ -35,43 +34,42 @@ func (r *restorer) begun(wanted []stored, list []Restored) record.Record {
 	for _, k := range wanted {
 		for _, c := range k.copies {
 			t.Objects = append(t.Objects, record.Object{
-				Kind: copyObject, Name: k.id().String(), Owner: c.Store, Verdict: "restore", Reason: "asked for by " + r.By,
+				Kind: copyObject, Name: k.id().String(), Owner: c.Store, Verdict: "restore", Reason: "requested by " + r.By,
 				Facts: map[string]string{"opened": c.Opened, "closed": c.Closed, "sha256": c.SHA256},
 			})
 		}
 	}
-	for i, one := range list {
+	for i, result := range list {
 		step := record.Action{
-			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: one.Name(), QueueManager: one.Segment.QueueManager,
-			After: []string{}, Reason: "asked for by " + r.By, Outcome: string(one.State), Evidence: one.Evidence,
+			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
+			After: []string{}, Reason: "requested by " + r.By, Outcome: string(result.State), Evidence: result.Evidence,
 		}
-		if n := len(one.Statements); n > 1 && r.order.Target.Platform == mq.IBMi { // make the save file, restore, take the save file away
-			step.Language, step.Prepare, step.Command = "CL", one.Statements[:1], one.Statements[1]
+		if n := len(result.Statements); n > 1 && r.opts.Target.Platform == mq.IBMi { // create the save file, restore, delete the save file
+			step.Language, step.Prepare, step.Command = "CL", result.Statements[:1], result.Statements[1]
 		}
 		t.Actions = append(t.Actions, step)
 	}
 	return record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{
-		ID: r.ID, Mode: restoring, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
+		ID: r.ID, Mode: RestoreTask, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
 		Simulated: r.Simulated, Plugins: []record.Plugin{},
 	}}
 }
 
-// ended completes the record.
-func ended(record *record.Record, list []Restored, now time.Time) {
-	for i, one := range list {
-		step := &record.Targets[0].Actions[i]
-		step.Outcome, step.Evidence = string(one.State), one.Evidence
+func finishRestoreRecord(rec *record.Record, list []Restored, now time.Time) {
+	for i, result := range list {
+		step := &rec.Targets[0].Actions[i]
+		step.Outcome, step.Evidence = string(result.State), result.Evidence
 	}
-	record.Run.Outcome = restoreOutcome(list)
-	record.Run.Finished = now.Format(time.RFC3339)
+	rec.Run.Outcome = restoreOutcome(list)
+	rec.Run.Finished = now.Format(time.RFC3339)
 }
 
-// restoreOutcome says how a restore ended. What was on the system already is
-// as good as restored.
+// restoreOutcome returns the overall outcome. A segment that was already on the system
+// counts as restored.
 func restoreOutcome(list []Restored) string {
 	done, failed := 0, 0
-	for _, one := range list {
-		switch one.State {
+	for _, result := range list {
+		switch result.State {
 		case plugins.Done:
 			done++
 		case plugins.Failed:
@@ -87,52 +85,51 @@ func restoreOutcome(list []Restored) string {
 	return Failed
 }
 
-// tidyUp ends the records of restores that did not live to see their end, and
-// takes away the save files that they may have left, which nothing else would
-// and which are in the way of the next. Nobody else is at it: this restore has
-// the lease that they had.
-func (r *restorer) tidyUp(ctx context.Context, writer connect.Writer) error {
-	runs, err := r.Ledger.Runs(ctx, ledger.Filter{Target: r.order.Target.Name, Task: restoring, Outcome: ledger.Unfinished})
+// cleanUpInterrupted closes the records of restores that crashed and deletes their
+// temporary files, which would block this one. None of them can still be running, because
+// this restore holds their lease.
+func (r *restorer) cleanUpInterrupted(ctx context.Context, writer connect.Writer) error {
+	runs, err := r.Ledger.Runs(ctx, ledger.Filter{Target: r.opts.Target.Name, Task: RestoreTask, Outcome: ledger.Unfinished})
 	if err != nil {
 		return err
 	}
 	for _, run := range runs {
-		record, err := r.Ledger.Run(ctx, run.ID)
+		rec, err := r.Ledger.Run(ctx, run.ID)
 		if err != nil {
 			return err
 		}
-		if err := r.tidyAfter(ctx, writer, record); err != nil {
+		if err := r.cleanUpRun(ctx, writer, rec); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// tidyAfter takes away what one restore left, and ends its record. Only the save
-// file of the name that is the segment's own goes.
-func (r *restorer) tidyAfter(ctx context.Context, writer connect.Writer, record record.Record) error {
-	for i := range record.Targets {
-		t := &record.Targets[i]
+// cleanUpRun deletes the temporary files of one restore and closes its record. Only the
+// files that mqhk names after the segments are deleted.
+func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec record.Record) error {
+	for i := range rec.Targets {
+		t := &rec.Targets[i]
 		for _, o := range t.Objects {
 			library, name, qualified := strings.Cut(o.Name, "/")
 			if !qualified {
 				library, name = "", o.Name
 			}
-			known, configured := r.Stores[o.Owner]
+			settings, configured := r.Stores[o.Owner]
 			if o.Kind != copyObject || !configured {
 				continue
 			}
 			id := recovery.SegmentID{QueueManager: t.Name, Library: library, Name: name}
-			if err := writer.Discard(ctx, id, known); err != nil {
-				r.Log.Warn("what a restore left could not be taken away", "run", record.Run.ID, "segment", o.Name, "err", err)
+			if err := writer.Discard(ctx, id, settings); err != nil {
+				r.Log.Warn("cannot delete a temporary file of an interrupted restore", "run", rec.Run.ID, "segment", o.Name, "err", err)
 			}
 		}
 		for k := range t.Actions {
 			if a := &t.Actions[k]; a.Outcome == string(plugins.Planned) {
-				a.Outcome, a.Evidence = string(plugins.Unknown), "nobody saw its end; the list of segments shows whether it is there"
+				a.Outcome, a.Evidence = string(plugins.Unknown), "the restore was interrupted; check the list of segments to see whether it exists"
 			}
 		}
 	}
-	record.Run.Outcome, record.Run.Finished = Interrupted, r.Now().Format(time.RFC3339)
-	return r.Ledger.Finish(context.WithoutCancel(ctx), record)
+	rec.Run.Outcome, rec.Run.Finished = Interrupted, r.Now().Format(time.RFC3339)
+	return r.Ledger.Finish(context.WithoutCancel(ctx), rec)
 }

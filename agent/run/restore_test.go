@@ -88,7 +88,7 @@ func TestRestoreNeeded(t *testing.T) {
 	holds := s.holds()
 	oldest := list[len(list)-1].Segment
 	if len(holds) != 1 || holds[0].Segment != oldest.Name || holds[0].Library != oldest.Library || holds[0].Reason != "restored" ||
-		!holds[0].UntilStart || holds[0].Until.Sub(holds[0].Since) != DefaultHeld {
+		!holds[0].UntilStart || holds[0].Until.Sub(holds[0].Since) != DefaultHoldDuration {
 		t.Errorf("held: %+v", holds)
 	}
 	s.cl(start)
@@ -96,7 +96,7 @@ func TestRestoreNeeded(t *testing.T) {
 	if err != nil || len(again) != 0 {
 		t.Errorf("nothing is missing any more: %v, %v", again, err)
 	}
-	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: restoring})
+	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: RestoreTask})
 	if err != nil || len(runs) != 1 || runs[0].Outcome != Applied || runs[0].DryRun {
 		t.Errorf("recorded: %+v, %v", runs, err)
 	}
@@ -243,12 +243,12 @@ func TestRestoreAlone(t *testing.T) {
 func TestRestoreAfterDeath(t *testing.T) {
 	s, gone, _ := emptied(t)
 	newest := gone[len(gone)-1]
-	dead := &restorer{planner: newPlanner(s.order(connect.Plan, "aggressive"))}
-	dead.order = RestoreOrder{Order: dead.Order, Target: s.target, Segments: []string{newest}}
-	seen, wanted, _, err := dead.choose(t.Context())
+	dead := &restorer{runner: newRunner(s.order(connect.Plan, "aggressive"))}
+	dead.opts = RestoreOrder{Order: dead.Order, Target: s.target, Segments: []string{newest}}
+	seen, wanted, _, err := dead.selectSegments(t.Context())
 	s.must(err)
-	intended := dead.intended(seen, wanted[0])
-	s.must(s.ledger.Begin(t.Context(), dead.begun(wanted, []Restored{intended})))
+	intended := dead.plannedResult(seen, wanted[0])
+	s.must(s.ledger.Begin(t.Context(), dead.newRecord(wanted, []Restored{intended})))
 	s.cl(intended.Statements[0], "CRTSAVF FILE(MQVAULT/"+newest+")")
 
 	list, err := s.restore(connect.Apply, false, newest)
@@ -271,15 +271,15 @@ func FuzzRestoreNames(f *testing.F) {
 	for _, seed := range []string{"AMQA000001", "LIB/AMQA000001..AMQA000003", "..", "../../etc/passwd", "AMQA000003..AMQA000001", "/", "OTHER/AMQA000002..LIB/AMQA000003", "AMQA000001@1970-01-01T00:00:00", "LIB/AMQA000002@.."} {
 		f.Add(seed, "AMQA000002")
 	}
-	var all []stored
+	var all []storedSegment
 	for i, id := range []recovery.SegmentID{
 		{QueueManager: "Q", Library: "LIB", Name: "AMQA000001"}, {QueueManager: "Q", Library: "OTHER", Name: "AMQA000002"},
 		{QueueManager: "Q", Library: "LIB", Name: "AMQA000002"}, {QueueManager: "Q", Library: "LIB", Name: "AMQA000003"},
 	} {
-		all = append(all, stored{opened: mq.LocalStamp(time.Unix(int64(i), 0)), copies: []recovery.Copy{{Segment: id, Store: "vault"}}})
+		all = append(all, storedSegment{opened: mq.LocalStamp(time.Unix(int64(i), 0)), copies: []recovery.Copy{{Segment: id, Store: "vault"}}})
 	}
 	f.Fuzz(func(t *testing.T, first, second string) {
-		list, err := named(all, []string{first, second})
+		list, err := selectByName(all, []string{first, second})
 		if err != nil && list != nil {
 			t.Error("a list beside an error")
 		}

@@ -13,98 +13,95 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// ErrNoLedger says that a run was asked for without a place to record it.
-var ErrNoLedger = errors.New("a run needs a ledger")
+// ErrNoLedger means that an operation that must be recorded has no ledger.
+var ErrNoLedger = errors.New("a ledger is required")
 
-// The outcomes of a run, and of a task on a target in the claims of the
-// ledger.
+// The outcomes of a run, and of a task on a target.
 const (
-	Planned     = "planned"     // a plan, as asked for
-	Applied     = "done"        // all actions were done
-	InPart      = "partial"     // some were not, or a finding is critical
-	Failed      = "failed"      // a plugin or a connection failed
-	Interrupted = "interrupted" // by a signal, or the time that it may take
-	LeftAlone   = "skipped"     // others had claimed all of it
+	Planned     = "planned"                              // a dry run completed
+	Applied     = "done"                                 // all actions succeeded
+	InPart      = /*rename:InPart:Partial*/ "partial"    // some did not, or a finding is critical
+	Failed      = "failed"                               // a plugin or a connection failed
+	Interrupted = "interrupted"                          // by a signal or a timeout
+	LeftAlone   = /*rename:LeftAlone:Skipped*/ "skipped" // all tasks were locked by other agents
 )
 
-// Run carries out an order and records it in the ledger: a plan, or an apply
-// where the gate's mode says so. What others have claimed is left to them and
-// stands in the record.
+// Run performs a dry run or an apply, depending on the gate's mode, and records it in the
+// ledger. Tasks that another agent has locked are recorded as skipped.
 //
-// The error is ErrNoLedger, ErrNoTarget, *ConfigError, *PlanRefused,
-// ledger.ErrTaken of a kept plan, or one of the ledger; that of the context comes
-// with a record of what was done before, and *PluginError, or several of them
-// joined, with a record in which every target failed by it.
-func Run(ctx context.Context, order Order) (record.Record, error) {
-	if order.Ledger == nil {
+// The error is [ErrNoConstraints], [ErrNoTarget], [session.ErrNoLedger], a
+// [*ConfigError], a [*planfile.RejectedError] or a ledger error, such as
+// [ledger.ErrTaken] for a saved plan that was already applied. With the context's error,
+// the record shows what was done so far. If no plugin is usable, the error joins one
+// [*PluginError] per plugin.
+func Run(ctx context.Context, opts Order) (record.Record, error) {
+	if opts.Ledger == nil {
 		return record.Record{}, ErrNoLedger
 	}
-	order.Lease = cmp.Or(order.Lease, defaultLease)
-	order.By = cmp.Or(order.By, order.Host, "mqhk")
-	r := newPlanner(order)
-	r.recorded = true
-	defer r.stop()
-	rec := r.head(order.Gate.Mode())
-	jobs, err := r.ready(ctx)
+	opts.Lease = cmp.Or(opts.Lease, DefaultLeaseDuration)
+	opts.By = cmp.Or(opts.By, opts.Host, "mqhk")
+	r := newRunner(opts)
+	r.isRecorded = true
+	defer r.stopPlugins()
+	rec := r.newRunRecord(opts.Gate.Mode())
+	jobs, err := r.prepareJobs(ctx)
 	if err != nil {
 		return rec, err
 	}
-	jobs, claims, err := r.claimAll(ctx, jobs, &rec)
+	jobs, leases, err := r.lockJobs(ctx, jobs, &rec)
 	if err == nil && r.Gate.Mode() == connect.Apply {
-		err = r.keepKept(ctx, &rec)
+		err = r.registerSavedPlan(ctx, &rec)
 	}
 	if err == nil {
-		for _, j := range jobs { // whoever looks meanwhile, or after its death, sees what it was about
-			rec.Targets = append(rec.Targets, r.blank(j))
+		for _, j := range jobs { // visible while the run is in progress, and after a crash
+			rec.Targets = append(rec.Targets, r.newTargetRecord(j))
 		}
-		err = order.Ledger.Begin(ctx, rec)
+		err = opts.Ledger.Begin(ctx, rec)
 	}
 	if err == nil {
-		rec.Targets = r.each(ctx, jobs, r.target)
-		jobs, claims = r.leave(ctx, jobs, claims, &rec)
-		r.end(ctx, &rec)
-		err = order.Ledger.Finish(context.WithoutCancel(ctx), rec)
-		if errors.As(err, new(*ledger.Broken)) { // what was done is recorded; the record says that something is wrong
-			r.Log.Error("the ledger is not as it was left; mqhk history verify says more", "err", err)
+		rec.Targets = r.forEachTarget(ctx, jobs, r.runTarget)
+		jobs, leases = r.skipLockedTargets(ctx, jobs, leases, &rec)
+		r.finishRunRecord(ctx, &rec)
+		err = opts.Ledger.Finish(context.WithoutCancel(ctx), rec)
+		if errors.As(err, new(*ledger.Broken)) { // the run was recorded, and its findings report the problem
+			r.Log.Error("the ledger failed verification; run mqhk history verify for details", "err", err)
 			err = nil
 		}
 	}
-	for i, c := range claims {
+	for i, c := range leases {
 		outcome := Failed
 		if err == nil {
-			outcome = outcomeOf(rec.Targets[i], rec.DryRun)
+			outcome = taskOutcome(rec.Targets[i], rec.DryRun)
 		}
 		if ctx.Err() != nil && outcome != Applied && outcome != Planned {
 			outcome = Interrupted
 		}
-		if jobs[i].failed != nil { // nothing was tried: the firing can be claimed again
+		if jobs[i].pluginErr != nil { // nothing was attempted, so the scheduled run can be retried
 			outcome = Interrupted
 		}
-		r.release(ctx, c, outcome)
+		r.ReleaseLease(ctx, c, outcome)
 	}
 	if err != nil {
 		return rec, fmt.Errorf("recording the run: %w", err)
 	}
-	return rec, cmp.Or(ctx.Err(), noneUsable(jobs))
+	return rec, cmp.Or(ctx.Err(), errIfNoUsablePlugin(jobs))
 }
 
-// head begins the record.
-func (r *planner) head(mode connect.Mode) record.Record {
-	word := "plan"
+func (r *runner) newRunRecord(mode connect.Mode) record.Record {
+	modeName := "plan"
 	if mode == connect.Apply {
-		word = "apply"
+		modeName = "apply"
 	}
 	return record.Record{Schema: record.Schema, DryRun: mode != connect.Apply, Targets: []record.Target{}, Run: record.Run{
-		ID: r.ID, Mode: word, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
+		ID: r.ID, Mode: modeName, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
 		Simulated: r.Simulated, Key: r.Key, Late: r.Late, Plugins: []record.Plugin{},
 	}}
 }
 
-// end completes the record.
-func (r *planner) end(ctx context.Context, rec *record.Record) {
-	rec.Run.Plugins = r.plugins()
+func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
+	rec.Run.Plugins = r.pluginRecords()
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
-	finish(rec)
+	summarize(rec)
 	if rec.Run.Outcome == LeftAlone {
 		for _, s := range rec.Run.Skipped {
 			if !s.Fired {
@@ -117,13 +114,13 @@ func (r *planner) end(ctx context.Context, rec *record.Record) {
 	}
 }
 
-// claimAll claims the jobs, each for this firing, and notes those that others
-// have.
-func (r *planner) claimAll(ctx context.Context, jobs []job, rec *record.Record) ([]job, []*claim, error) {
-	var mine []job
-	var claims []*claim
+// lockJobs acquires a lease for each job, and records as skipped those that are locked or
+// have already run.
+func (r *runner) lockJobs(ctx context.Context, jobs []job, rec *record.Record) ([]job, []*Lease, error) {
+	var locked []job
+	var leases []*Lease
 	for _, j := range jobs {
-		c, err := r.claimed(ctx, ledger.Firing{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key})
+		c, err := r.AcquireLease(ctx, ledger.Firing{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key})
 		var held *ledger.Held
 		switch {
 		case errors.As(err, &held):
@@ -131,55 +128,54 @@ func (r *planner) claimAll(ctx context.Context, jobs []job, rec *record.Record) 
 		case errors.Is(err, ledger.ErrFired):
 			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Why: ledger.ErrFired.Error(), Fired: true})
 		case err != nil:
-			return mine, claims, err
+			return locked, leases, err
 		default:
-			j.claim = c
-			mine, claims = append(mine, j), append(claims, c)
+			j.lease = c
+			locked, leases = append(locked, j), append(leases, c)
 		}
 	}
-	return mine, claims, nil
+	return locked, leases, nil
 }
 
-// leave takes out of a record the targets on which others were at work: they
-// are left to them, and the firing can be claimed again. It gives the rest of the
-// jobs, and the claims of these.
-func (r *planner) leave(ctx context.Context, jobs []job, claims []*claim, rec *record.Record) ([]job, []*claim) {
+// skipLockedTargets records as skipped the jobs whose target was locked by another agent,
+// and releases their leases so that the scheduled run can be retried. It returns the
+// other jobs and their leases.
+func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, leases []*Lease, rec *record.Record) ([]job, []*Lease) {
 	var targets []record.Target
 	var rest []job
-	var mine []*claim
+	var restLeases []*Lease
 	for i, t := range rec.Targets {
-		if t.Failure != FailedClaim {
-			targets, rest, mine = append(targets, t), append(rest, jobs[i]), append(mine, claims[i])
+		if t.Failure != FailedLocked {
+			targets, rest, restLeases = append(targets, t), append(rest, jobs[i]), append(restLeases, leases[i])
 			continue
 		}
-		rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: t.Name, Task: jobs[i].name(), Why: t.Error, Until: r.busyUntil[t.Name]})
-		r.release(ctx, claims[i], Interrupted)
+		rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: t.Name, Task: jobs[i].name(), Why: t.Error, Until: r.lockedUntil[t.Name]})
+		r.ReleaseLease(ctx, leases[i], Interrupted)
 	}
 	rec.Targets = append([]record.Target{}, targets...)
-	return rest, mine
+	return rest, restLeases
 }
 
-// target carries out the jobs of one target: planned on one observation, or
-// applied one after the other.
-func (r *planner) target(ctx context.Context, jobs []job, out []record.Target) {
+// runTarget plans or applies the jobs of one target. Applies run sequentially.
+func (r *runner) runTarget(ctx context.Context, jobs []job, out []record.Target) {
 	if r.Gate.Mode() != connect.Apply {
 		r.planTarget(ctx, jobs, out)
 		return
 	}
 	shared := &targetState{}
 	for i, j := range jobs {
-		held, end := j.claim.during(ctx)
-		out[i] = r.applyJob(held, j, shared)
-		end()
+		leaseCtx, stop := j.lease.Context(ctx)
+		out[i] = r.applyJob(leaseCtx, j, shared)
+		stop()
 	}
 }
 
-// outcomeOf says what came of one task on one target.
-func outcomeOf(t record.Target, dry bool) string {
+// taskOutcome returns the outcome of one task on one target.
+func taskOutcome(t record.Target, isDryRun bool) string {
 	if t.Error != "" {
 		return Failed
 	}
-	if dry {
+	if isDryRun {
 		return Planned
 	}
 	for _, a := range t.Actions {
@@ -187,7 +183,7 @@ func outcomeOf(t record.Target, dry bool) string {
 			return InPart
 		}
 	}
-	if critical(t) {
+	if hasCriticalFinding(t) {
 		return InPart
 	}
 	return Applied

@@ -23,8 +23,8 @@ func TestRefreshLooksAgain(t *testing.T) {
 		looks   int // in all, with that of the beginning
 	}{
 		{"at once", 0, false, 1},
-		{"within the minute", lookAgain - time.Second, false, 1},
-		{"the minute is over", lookAgain, false, 2},
+		{"within the minute", maxSnapshotAge - time.Second, false, 1},
+		{"the minute is over", maxSnapshotAge, false, 2},
 		{"something was done", 0, true, 2},
 		{"the clock was set back by a second", -time.Second, false, 2},
 		{"the clock was set back by an hour", -time.Hour, false, 2},
@@ -32,7 +32,7 @@ func TestRefreshLooksAgain(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			now, looks := begin, 0
-			k := newSecondKey(keptJob().target, nil, plannedLook(), func() time.Time { return now }, func(context.Context) (look, error) {
+			k := newDeletionGuard(keptJob().target, nil, plannedLook(), func() time.Time { return now }, func(context.Context) (Snapshot, error) {
 				looks++
 				return plannedLook(), nil
 			})
@@ -41,7 +41,7 @@ func TestRefreshLooksAgain(t *testing.T) {
 			}
 			now = now.Add(test.after)
 			if test.changed {
-				k.changed()
+				k.invalidate()
 			}
 			if err := k.refresh(t.Context()); err != nil || looks != test.looks {
 				t.Errorf("%d looks, want %d: %v", looks, test.looks, err)
@@ -57,8 +57,8 @@ func TestRefreshLooksAgain(t *testing.T) {
 // is no fault of the target's.
 func TestRefreshFails(t *testing.T) {
 	gone := errors.New("the connection broke")
-	k := newSecondKey(keptJob().target, nil, plannedLook(), time.Now, func(context.Context) (look, error) { return look{}, gone })
-	var why *Stopped
+	k := newDeletionGuard(keptJob().target, nil, plannedLook(), time.Now, func(context.Context) (Snapshot, error) { return Snapshot{}, gone })
+	var why *StopError
 	if err := k.refresh(t.Context()); !errors.As(err, &why) || why.Code != finding.RunStopped || !strings.Contains(why.Why, gone.Error()) {
 		t.Errorf("%v", err)
 	}
@@ -67,7 +67,7 @@ func TestRefreshFails(t *testing.T) {
 	if err := k.refresh(ctx); !errors.Is(err, context.Canceled) || errors.As(err, &why) {
 		t.Errorf("ended: %v", err)
 	}
-	if !k.stale || len(k.seen.there) == 0 {
+	if !k.isStale || len(k.snapshot.Present) == 0 {
 		t.Error("what could not be had is judged by")
 	}
 }
@@ -77,24 +77,24 @@ func TestRefreshFails(t *testing.T) {
 func TestMayWantsTheCopyItself(t *testing.T) {
 	inv := asked.inventory()
 	promise := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
-	k := newSecondKey(keptJob().target, []Binding{{Policy: "fast-startup", Promise: promise}}, lookOf(inv), time.Now, nil)
+	k := newDeletionGuard(keptJob().target, []Binding{{Policy: "fast-startup", Promise: promise}}, lookOf(inv), time.Now, nil)
 	needed := inv.Segments[asked.media-1] // a rebuild reads it
 	action := plugins.Action{Kind: plugins.KindDelete, Segment: needed.ID, Fingerprint: needed.Fingerprint}
-	if err := k.may(action); err == nil {
+	if err := k.checkAction(action); err == nil {
 		t.Error("it may go without a copy")
 	}
-	if !k.leansOnCopy(action) {
+	if !k.dependsOnCopy(action) {
 		t.Error("it does not go by its copy")
 	}
 	for _, s := range inv.Segments[:asked.media] {
 		inv.Copies = append(inv.Copies, recovery.Copy{Segment: s.ID, Store: "vault", Verified: true})
 	}
-	k.judgeBy(lookOf(inv))
-	if err := k.may(action); err != nil || !k.leansOnCopy(action) {
+	k.setSnapshot(lookOf(inv))
+	if err := k.checkAction(action); err != nil || !k.dependsOnCopy(action) {
 		t.Errorf("with its copy it may go: %v", err)
 	}
 	action.Fingerprint += " and again"
-	if err := k.may(action); err == nil {
+	if err := k.checkAction(action); err == nil {
 		t.Error("another of its name may go")
 	}
 }
@@ -119,21 +119,21 @@ func TestLimitsOfARun(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			log := keptLog{from: 1, to: test.there, restart: test.there, media: test.there}
-			k := newSecondKey(keptJob().target, []Binding{{Policy: "other", Promise: recovery.Promise{}}, {Policy: "this", Promise: test.promise}}, lookOf(log.inventory()), time.Now, nil)
+			k := newDeletionGuard(keptJob().target, []Binding{{Policy: "other", Promise: recovery.Promise{}}, {Policy: "this", Promise: test.promise}}, lookOf(log.inventory()), time.Now, nil)
 			gone := 0
-			for gone < test.there && k.reached(log.inventory().QueueManager) == "" {
-				k.gone(log.inventory().QueueManager)
+			for gone < test.there && k.limitReached(log.inventory().QueueManager) == "" {
+				k.countDeleted(log.inventory().QueueManager)
 				log.from++ // a later look sees less, and the limits are the same
 				if log.from <= log.to {
-					k.judgeBy(lookOf(log.inventory()))
+					k.setSnapshot(lookOf(log.inventory()))
 				}
 				gone++
 			}
 			switch want := test.most; {
 			case want < 0 && gone != test.there, want >= 0 && gone != want:
 				t.Errorf("%d of %d may go, want %d", gone, test.there, want)
-			case want >= 0 && !strings.Contains(k.reached(log.inventory().QueueManager), "policy this"):
-				t.Errorf("it does not say whose limit it is: %q", k.reached(log.inventory().QueueManager))
+			case want >= 0 && !strings.Contains(k.limitReached(log.inventory().QueueManager), "policy this"):
+				t.Errorf("it does not say whose limit it is: %q", k.limitReached(log.inventory().QueueManager))
 			}
 		})
 	}

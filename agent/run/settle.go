@@ -14,101 +14,100 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// settle looks at what earlier runs intended and did not live to see the end
-// of: done, not done, or unknown. Nothing is done twice blindly: what is known
-// not to have been done is planned anew, and a command of which nobody can
-// tell is not sent again.
-func (a *applier) settle(ctx context.Context) error {
+// reconcile determines the outcome of the intents that earlier runs left open. Nothing is
+// blindly repeated: an action that did not happen is planned again, and a command whose
+// outcome is unknown is not sent again.
+func (a *applier) reconcile(ctx context.Context) error {
 	open, err := a.Ledger.OpenIntents(ctx, a.job.target.Name)
 	if err != nil {
 		return err
 	}
-	open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return o.Live || !a.reconciles(o.Action) })
+	open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return o.Live || !a.canReconcile(o.Action) })
 	if len(open) == 0 {
 		return nil
 	}
 	a.shared.invalidate() // the plan must not be older than the outcomes found here
-	var seen look
+	var seen Snapshot
 	if slices.ContainsFunc(open, func(o ledger.OpenIntent) bool { return a.job.needsSnapshot(o.Action) }) {
-		if seen, err = a.look(ctx); err != nil {
+		if seen, err = a.takeSnapshot(ctx); err != nil {
 			return err
 		}
 	}
 	var found []ledger.Settlement
 	for _, o := range open {
-		state, evidence := a.cameOf(ctx, o, seen)
-		a.Log.Info("an earlier run left this open", "target", a.job.target.Name, "run", o.Run, "action", o.Action.ID, "object", o.Action.Object, "outcome", state, "evidence", evidence)
+		state, evidence := a.intentOutcome(ctx, o, seen)
+		a.Log.Info("reconciled an open intent of an earlier run", "target", a.job.target.Name, "run", o.Run, "action", o.Action.ID, "object", o.Action.Object, "outcome", state, "evidence", evidence)
 		if state == plugins.Unknown {
-			if deed := sameDeed(o.Action); deed != "" {
-				a.unclear[deed] = evidence
+			if key := idempotencyKey(o.Action); key != "" {
+				a.unresolved[key] = evidence
 			}
-			a.extra = append(a.extra, finding.New(finding.OutcomeUnknown, "%s: run %s intended %s %s: %s", a.job.target.Name, o.Run, o.Action.Kind, o.Action.Object, evidence))
+			a.reconcileFindings = append(a.reconcileFindings, finding.New(finding.OutcomeUnknown, "%s: run %s intended %s %s: %s", a.job.target.Name, o.Run, o.Action.Kind, o.Action.Object, evidence))
 		}
 		found = append(found, ledger.Settlement{Intent: o.ID, State: state, Evidence: evidence})
 	}
-	return a.Ledger.Settle(ctx, a.claim.Lease, found)
+	return a.Ledger.Settle(ctx, a.lease.Lease, found)
 }
 
-// reconciles reports whether this task can find the outcome of an action. Several
+// canReconcile reports whether this task can find the outcome of an action. Several
 // plugins can work on one target, and each confirms only the commands it may send.
-func (a *applier) reconciles(action plugins.Action) bool {
+func (a *applier) canReconcile(action plugins.Action) bool {
 	if action.Kind != plugins.KindCommand {
 		return true
 	}
-	needed, err := takes(action)
+	needed, err := requiredCapabilities(action)
 	return err != nil || a.job.task.Allow.Has(needed[0])
 }
 
-// cameOf says what became of an action that nobody saw the end of.
-func (a *applier) cameOf(ctx context.Context, open ledger.OpenIntent, seen look) (plugins.State, string) {
-	switch action := open.Action; action.Kind {
+// intentOutcome returns the outcome of an open intent and the evidence for it.
+func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, seen Snapshot) (plugins.State, string) {
+	switch action := intent.Action; action.Kind {
 	case plugins.KindDelete:
-		switch why := seen.stands(action.Segment, action.Fingerprint); {
-		case seen.whole() != "":
-			return plugins.Unknown, "the list does not tell: " + seen.whole()
+		switch why := seen.NotDeletedReason(action.Segment, action.Fingerprint); {
+		case seen.IncompleteReason() != "":
+			return plugins.Unknown, "the list of segments is incomplete: " + seen.IncompleteReason()
 		case why == "":
-			return plugins.Done, "looked afterwards: it is gone"
+			return plugins.Done, "checked later: it is gone"
 		default:
-			return plugins.Failed, "looked afterwards: " + why
+			return plugins.Failed, "checked later: " + why
 		}
 	case plugins.KindArchive:
 		if a.job.info().Migrates {
 			return migrationOutcome(action, seen)
 		}
-		state, evidence := plugins.Failed, "looked afterwards: the store has no copy"
-		if seen.saved(action.Segment) {
-			state, evidence = plugins.Done, "looked afterwards: the store has a verified copy"
+		state, evidence := plugins.Failed, "checked later: the store has no copy"
+		if seen.HasCopy(action.Segment) {
+			state, evidence = plugins.Done, "checked later: the store has a verified copy"
 		}
-		if err := a.discard(ctx, action); err != nil {
-			evidence += fmt.Sprintf("; what was written for it is still there: %v", err)
+		if err := a.discardTempFile(ctx, action); err != nil {
+			evidence += fmt.Sprintf("; its temporary file could not be deleted: %v", err)
 		}
 		return state, evidence
 	case plugins.KindMarkArchived:
-		there, ok := seen.segment(action.Segment)
+		segment, ok := seen.Segment(action.Segment)
 		switch {
-		case seen.whole() != "":
-			return plugins.Unknown, "the list does not tell: " + seen.whole()
-		case !ok || there.State == recovery.Saved:
-			return plugins.Done, "looked afterwards: the queue manager does not wait for it any more"
+		case seen.IncompleteReason() != "":
+			return plugins.Unknown, "the list of segments is incomplete: " + seen.IncompleteReason()
+		case !ok || segment.State == recovery.Saved:
+			return plugins.Done, "checked later: the queue manager no longer waits for it to be archived"
 		default:
-			return plugins.Failed, "looked afterwards: the queue manager still waits for it"
+			return plugins.Failed, "checked later: the queue manager still waits for it to be archived"
 		}
 	case plugins.KindCommand:
-		return a.confirmLate(ctx, action, open.At)
+		return a.confirmLate(ctx, action, intent.At)
 	case plugins.KindAlert:
-		return plugins.Failed, "not known to have been given"
+		return plugins.Failed, "there is no record that the alert was raised"
 	default:
-		return plugins.Unknown, "nobody saw its end"
+		return plugins.Unknown, "its result was not recorded"
 	}
 }
 
 // migrationOutcome looks up in the catalog whether a migration took place.
-func migrationOutcome(action plugins.Action, seen look) (plugins.State, string) {
+func migrationOutcome(action plugins.Action, seen Snapshot) (plugins.State, string) {
 	switch {
 	case seen.Segments[action.Segment].Migrated:
 		return plugins.Done, "the catalog shows it as migrated"
-	case seen.whole() != "":
-		return plugins.Unknown, "the observation is incomplete: " + seen.whole()
+	case seen.IncompleteReason() != "":
+		return plugins.Unknown, "the observation is incomplete: " + seen.IncompleteReason()
 	}
 	return plugins.Failed, "the catalog does not show it as migrated"
 }
@@ -119,44 +118,43 @@ func (a *applier) inProgress(ctx context.Context, c plugins.Command) (running, k
 	if !ok {
 		return false, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookWithin)
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	err := a.observing(ctx, a.job.target, func(o *observation) { running, known = tracker.InProgress(ctx, o.view(), a.job.target, c) })
+	err := a.Observe(ctx, a.job.target, func(o *QueryCache) { running, known = tracker.InProgress(ctx, o.View(), a.job.target, c) })
 	return running, known && err == nil
 }
 
-// discard takes away what a save has left that was cut short, before its copy
-// was whole or after.
-func (a *applier) discard(ctx context.Context, action plugins.Action) error {
-	if err := a.open(ctx); err != nil {
+// discardTempFile deletes the temporary file of an interrupted archive action.
+func (a *applier) discardTempFile(ctx context.Context, action plugins.Action) error {
+	if err := a.openWriter(ctx); err != nil {
 		return err
 	}
 	return a.writer.Discard(ctx, action.Segment, a.Stores[action.Store])
 }
 
-// confirmLate has the plugin look for what a command of an earlier run left.
-// A pending command stays unknown for as long as the driver sees it running, and
-// has failed once the driver sees that it is not. If the driver cannot tell, it has
-// failed when its timeout is over; otherwise it could never be sent again.
+// confirmLate has the plugin confirm a command of an earlier run. A pending command stays
+// unknown for as long as the driver sees it running, and has failed once the driver sees
+// that it is not. If the driver cannot tell, it has failed when its timeout is over;
+// otherwise it could never be sent again.
 func (a *applier) confirmLate(ctx context.Context, action plugins.Action, since time.Time) (plugins.State, string) {
-	if !a.described.Confirms() {
-		return plugins.Unknown, "nobody saw its end, and the plugin can't tell"
+	if !a.pluginInfo.Confirms() {
+		return plugins.Unknown, "its result was not recorded, and the plugin cannot confirm it"
 	}
-	within := cmp.Or(action.Within, commandWithin)
+	timeout := cmp.Or(action.Within, commandTimeout)
 	// In this order, a command that ends between the two checks is confirmed.
 	running, tracked := a.inProgress(ctx, action.Command)
-	said, err := a.confirmOnce(ctx, action, commandWithin)
+	result, err := a.confirmOnce(ctx, action, commandTimeout)
 	switch {
 	case err != nil:
 		return plugins.Unknown, err.Error()
-	case said.State == plugins.Pending && tracked && !running:
-		return plugins.Failed, "it is no longer running and had no effect: " + said.Evidence
-	case said.State == plugins.Pending && !tracked && a.Now().Sub(since) >= within:
-		return plugins.Failed, fmt.Sprintf("nothing came of it within %s: %s", within, said.Evidence)
-	case said.State == plugins.Pending:
-		return plugins.Unknown, "pending: " + said.Evidence
+	case result.State == plugins.Pending && tracked && !running:
+		return plugins.Failed, "it is no longer running and had no effect: " + result.Evidence
+	case result.State == plugins.Pending && !tracked && a.Now().Sub(since) >= timeout:
+		return plugins.Failed, fmt.Sprintf("it had no effect within %s: %s", timeout, result.Evidence)
+	case result.State == plugins.Pending:
+		return plugins.Unknown, "pending: " + result.Evidence
 	default:
-		said = settledResult(said)
-		return said.State, said.Evidence
+		result = finalResult(result)
+		return result.State, result.Evidence
 	}
 }

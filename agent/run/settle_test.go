@@ -26,7 +26,7 @@ func TestDeleteOfTheDead(t *testing.T) {
 	there := log.inventory().Segments[1]
 	tests := []struct {
 		name        string
-		seen        look
+		seen        Snapshot
 		id          recovery.SegmentID
 		fingerprint string
 		want        plugins.State
@@ -42,7 +42,7 @@ func TestDeleteOfTheDead(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			intent := ledger.OpenIntent{Action: plugins.Action{Kind: plugins.KindDelete, Segment: test.id, Fingerprint: test.fingerprint}}
-			if got, evidence := new(applier).cameOf(t.Context(), intent, test.seen); got != test.want || evidence == "" {
+			if got, evidence := new(applier).intentOutcome(t.Context(), intent, test.seen); got != test.want || evidence == "" {
 				t.Errorf("%s, want %s: %s", got, test.want, evidence)
 			}
 		})

@@ -16,12 +16,12 @@ import (
 func TestSkippedForOneReason(t *testing.T) {
 	for n, want := range map[int]string{0: "", 1: "outcome=skipped evidence=why", 3: "actions=3 first=S0.LOG evidence=why"} {
 		var out bytes.Buffer
-		a := &applier{planner: &planner{Order: Order{Log: slog.New(slog.NewTextHandler(&out, nil))}}, results: map[string]plugins.Result{}, place: map[string]int{}, record: &record.Target{}}
+		a := &applier{runner: &runner{Order: Order{Log: slog.New(slog.NewTextHandler(&out, nil))}}, results: map[string]plugins.Result{}, actionIndex: map[string]int{}, record: &record.Target{}}
 		var actions []plugins.Action
 		for i := range n {
 			id := fmt.Sprint(i)
 			actions = append(actions, plugins.Action{ID: id, Object: "S" + id + ".LOG"})
-			a.place[id] = i
+			a.actionIndex[id] = i
 			a.record.Actions = append(a.record.Actions, record.Action{ID: id})
 		}
 		a.skipAll(actions, "why")

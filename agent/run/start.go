@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// PluginError says that a plugin could not be started, or failed.
+// PluginError reports that a plugin failed or could not be started.
 type PluginError struct {
 	Plugin string
 	Err    error
@@ -21,100 +21,97 @@ type PluginError struct {
 func (e *PluginError) Error() string { return fmt.Sprintf("plugin %s: %v", e.Plugin, e.Err) }
 func (e *PluginError) Unwrap() error { return e.Err }
 
-// running is a plugin of this run. It is started once, and once more if it
-// dies.
-type running struct {
+// runningPlugin is a plugin that this run started. It is restarted at most once.
+type runningPlugin struct {
 	Plugin
-	again bool
+	wasRestarted bool
 }
 
-// startAll starts each plugin of the jobs once, all at the same time: a start
-// is mostly waiting. Where some can't be started, their jobs fail, and those of
-// the others go on (case 72).
-func (r *planner) startAll(ctx context.Context, jobs []job) {
+// startPlugins starts each plugin of the jobs once, in parallel because starting is
+// mostly waiting. A plugin that cannot be started fails only its own jobs.
+func (r *runner) startPlugins(ctx context.Context, jobs []job) {
 	var names []string
 	for _, j := range jobs {
 		if !slices.Contains(names, j.task.Plugin) {
 			names = append(names, j.task.Plugin)
 		}
 	}
-	var wait sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, name := range names {
-		wait.Go(func() {
+		wg.Go(func() {
 			p, err := r.Plugins.Start(ctx, name)
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if err != nil {
-				r.unstarted[name] = &PluginError{name, err}
-				r.Log.Warn("plugin can't be started", "plugin", name, "err", err)
+				r.startErrors[name] = &PluginError{name, err}
+				r.Log.Warn("cannot start plugin", "plugin", name, "err", err)
 				return
 			}
-			r.started[name] = &running{Plugin: p}
+			r.started[name] = &runningPlugin{Plugin: p}
 		})
 	}
-	wait.Wait()
+	wg.Wait()
 }
 
-// plugin gives the run's process of a plugin, or why there is none.
-func (r *planner) plugin(name string) (*running, error) {
+// plugin returns the running plugin with that name, or why it did not start.
+func (r *runner) plugin(name string) (*runningPlugin, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p, ok := r.started[name]; ok {
 		return p, nil
 	}
-	if err, ok := r.unstarted[name]; ok {
+	if err, ok := r.startErrors[name]; ok {
 		return nil, err
 	}
-	return nil, &PluginError{name, errors.New("it was not started")}
+	return nil, &PluginError{name, errors.New("not started")}
 }
 
-// died tells whether an error of a call says that the plugin's process is gone.
-// One that answers with an error, or too late, lives, and other targets have
-// their calls in it.
-func died(err error) bool {
-	tooMuch := errors.As(err, new(*pluginhost.LimitError)) && !errors.As(err, new(*pluginhost.PluginError))
-	return tooMuch || errors.As(err, new(*pluginhost.CrashError)) || errors.Is(err, pluginhost.ErrStopped)
+// pluginDied reports whether an error means that the plugin's process has ended. A plugin
+// that returns an error or times out is still running, and may be serving other targets.
+func pluginDied(err error) bool {
+	killedAtLimit := errors.As(err, new(*pluginhost.LimitError)) && !errors.As(err, new(*pluginhost.PluginError))
+	return killedAtLimit || errors.As(err, new(*pluginhost.CrashError)) || errors.Is(err, pluginhost.ErrStopped)
 }
 
-// restart replaces a plugin that died, once a run.
-func (r *planner) restart(ctx context.Context, failed *running, name string) (*running, bool) {
+// restartPlugin replaces a plugin that died, at most once per run.
+func (r *runner) restartPlugin(ctx context.Context, failed *runningPlugin, name string) (*runningPlugin, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if current := r.started[name]; current != failed {
-		return current, true // another target found it dead before
+		return current, true // already restarted for another target
 	}
-	if failed.again {
+	if failed.wasRestarted {
 		return nil, false
 	}
-	_ = failed.Stop() // it is dead; why is in the error of the plan
+	_ = failed.Stop() // it is dead, and the caller has the reason
 	p, err := r.Plugins.Start(ctx, name)
 	if err != nil {
-		r.Log.Warn("plugin can't be started again", "plugin", name, "err", err)
-		failed.again = true
+		r.Log.Warn("cannot restart plugin", "plugin", name, "err", err)
+		failed.wasRestarted = true
 		return nil, false
 	}
-	r.started[name] = &running{Plugin: p, again: true}
+	r.started[name] = &runningPlugin{Plugin: p, wasRestarted: true}
 	return r.started[name], true
 }
 
-// stop ends the plugins, all at the same time: each may take its time to go.
-func (r *planner) stop() {
-	var wait sync.WaitGroup
+// stopPlugins stops all plugins in parallel, because each may be slow to exit.
+func (r *runner) stopPlugins() {
+	var wg sync.WaitGroup
 	for name, p := range r.started {
-		wait.Go(func() {
+		wg.Go(func() {
 			if err := p.Stop(); err != nil {
-				r.Log.Warn("plugin did not stop as asked", "plugin", name, "err", err)
+				r.Log.Warn("plugin did not stop cleanly", "plugin", name, "err", err)
 			}
 		})
 	}
-	wait.Wait()
+	wg.Wait()
 }
 
-// plugins gives those that the run started, for its record.
-func (r *planner) plugins() []record.Plugin {
+// pluginRecords returns the plugins that the run started, sorted by name.
+func (r *runner) pluginRecords() []record.Plugin {
 	list := make([]record.Plugin, 0, len(r.started))
 	for name, p := range r.started {
-		list = append(list, pluginOf(name, p))
+		list = append(list, pluginRecord(name, p))
 	}
 	slices.SortFunc(list, func(a, b record.Plugin) int { return strings.Compare(a.Name, b.Name) })
 	return list

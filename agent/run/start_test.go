@@ -101,7 +101,7 @@ func TestDied(t *testing.T) {
 		{&pluginhost.DeadlineError{Plugin: "x", Call: "Plan"}, false},
 		{context.Canceled, false},
 	} {
-		if got := died(test.err); got != test.want {
+		if got := pluginDied(test.err); got != test.want {
 			t.Errorf("%v: %v", test.err, got)
 		}
 	}

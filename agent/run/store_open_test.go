@@ -29,7 +29,7 @@ func TestStoreOpenToOthers(t *testing.T) {
 		t.Errorf("%q, actions %s", said, extentOutcomes(target))
 	}
 	s.must(os.Chmod(s.vault, 0o700))
-	if target := s.run(connect.Plan, "fast-startup").Targets[0]; critical(target) {
+	if target := s.run(connect.Plan, "fast-startup").Targets[0]; hasCriticalFinding(target) {
 		t.Errorf("findings %v", target.Findings)
 	}
 }

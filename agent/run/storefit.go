@@ -9,9 +9,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// logHere gives where this machine has the log that a plan saves of; empty: it
-// has not, or nothing is saved.
-func (r *planner) logHere(j job, plan plugins.Plan) string {
+// localLogPath returns the local path of the log that a plan archives, or "" if the log
+// is remote or nothing is archived.
+func (r *runner) localLogPath(j job, plan plugins.Plan) string {
 	for _, a := range plan.Actions {
 		if a.Kind == plugins.KindArchive {
 			return r.Gate.LogHere(j.target, a.Object)
@@ -20,53 +20,53 @@ func (r *planner) logHere(j job, plan plugins.Plan) string {
 	return ""
 }
 
-// storeFindings says what is wrong with the store that a plan saves to, of a log
-// at a path of this machine, or elsewhere.
-func (r *planner) storeFindings(j job, log string) []finding.Finding {
+// storeFindings returns the problems of the job's store. logPath is the local path of the
+// log, or "".
+func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 	name := j.task.Store
-	known, ok := r.Stores[name]
-	one := func(code finding.Code, format string, args ...any) []finding.Finding {
+	settings, ok := r.Stores[name]
+	report := func(code finding.Code, format string, args ...any) []finding.Finding {
 		return []finding.Finding{finding.About(j.target.Name, code, format, args...)}
 	}
 	switch {
 	case j.info().Migrates:
-		return nil // DFSMShsm moves what is to be moved
+		return nil // DFSMShsm migrates the data sets
 	case name == "":
-		return one(finding.StoreNotConfigured, "the task names no store to save to; an apply would save nothing, and let go only what needs no copy")
+		return report(finding.StoreNotConfigured, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
-		return one(finding.StoreNotConfigured, "store %s is not configured; an apply would save nothing, and let go only what needs no copy", name)
-	case j.info().SaveFiles && known.Library == "":
-		return one(finding.StoreUnfit, "store %s names no library for save files, and a receiver can only be read through one", name)
+		return report(finding.StoreNotConfigured, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
+	case j.info().SaveFiles && settings.Library == "":
+		return report(finding.StoreUnfit, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
-	switch unfit := r.unfit(name, log); {
-	case unfit != nil:
-		return one(finding.StoreUnfit, "store %s takes no copies: %v; an apply would save nothing, and let go only what needs no copy", name, unfit)
-	case known.Disk:
-		return one(finding.StoreSameDisk, "store %s may lie on the file system of the log (same_filesystem = true): one failure takes both", name)
-	}
-	return nil
-}
-
-// unfit says why a store would take no copy of a log, as far as this machine can
-// tell before it is tried.
-func (r *planner) unfit(name, log string) error {
-	if keeper, ok := r.Keepers[name].(store.Local); ok {
-		return keeper.CheckLog(log)
+	switch err := r.checkStore(name, logPath); {
+	case err != nil:
+		return report(finding.StoreUnfit, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
+	case settings.Disk:
+		return report(finding.StoreSameDisk, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
 	return nil
 }
 
-// storeless tells whether no store takes what a plan saves.
-func (r *planner) storeless(j job, plan plugins.Plan) bool {
-	return slices.ContainsFunc(r.storeFindings(j, r.logHere(j, plan)), func(f finding.Finding) bool {
+// checkStore returns why a store would reject copies of a log, as far as that can be
+// known in advance.
+func (r *runner) checkStore(name, logPath string) error {
+	if backend, ok := r.Keepers[name].(store.Local); ok {
+		return backend.CheckLog(logPath)
+	}
+	return nil
+}
+
+// lacksStore reports whether the job has no usable store.
+func (r *runner) lacksStore(j job, plan plugins.Plan) bool {
+	return slices.ContainsFunc(r.storeFindings(j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
 		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnfit
 	})
 }
 
-// withoutArchives skips what a plan saves where no store takes it, with the
-// reason once in the findings, and gives the other actions.
-func (a *applier) withoutArchives(plan plugins.Plan) []plugins.Action {
-	if !a.storeless(a.job, plan) {
+// skipArchivesWithoutStore skips the plan's archive actions if there is no usable store,
+// and returns the other actions. The findings give the reason.
+func (a *applier) skipArchivesWithoutStore(plan plugins.Plan) []plugins.Action {
+	if !a.lacksStore(a.job, plan) {
 		return plan.Actions
 	}
 	var archives, others []plugins.Action
@@ -77,25 +77,25 @@ func (a *applier) withoutArchives(plan plugins.Plan) []plugins.Action {
 			others = append(others, action)
 		}
 	}
-	a.skipAll(archives, "no store takes it")
+	a.skipAll(archives, "no usable store")
 	return others
 }
 
-// waiting gives what of a plan stays where no store takes what it saves: each
-// segment that is saved first, and those behind it.
-func waiting(plan plugins.Plan) (segments int, bytes int64) {
+// blockedByArchives returns the number and size of the deletes that depend, directly or
+// indirectly, on an archive action.
+func blockedByArchives(plan plugins.Plan) (segments int, bytes int64) {
 	sizes := make(map[recovery.SegmentID]int64)
 	for _, manager := range plan.Decision.Managers {
 		for _, s := range manager.Inventory.Segments {
 			sizes[s.ID] = s.Bytes
 		}
 	}
-	stays := make(map[string]bool)
+	blocked := make(map[string]bool)
 	for _, a := range plan.Actions {
-		if a.Kind != plugins.KindArchive && !slices.ContainsFunc(a.After, func(id string) bool { return stays[id] }) {
+		if a.Kind != plugins.KindArchive && !slices.ContainsFunc(a.After, func(id string) bool { return blocked[id] }) {
 			continue
 		}
-		stays[a.ID] = true
+		blocked[a.ID] = true
 		if a.Kind == plugins.KindDelete {
 			segments++
 			bytes += sizes[a.Segment]

@@ -212,9 +212,9 @@ func TestTrickyQuestionsOfAProcess(t *testing.T) {
 	if target.Error != "" || len(target.Unanswered) > 0 {
 		t.Errorf("%s; asked of the target: %v", target.Error, target.Unanswered)
 	}
-	more := fmt.Sprintf("so are %d more questions", len(trickyQuestions)-mostRefusals)
-	if f := target.Findings; len(f) <= mostRefusals || f[0].Code != finding.QuestionRefused || !strings.Contains(f[mostRefusals].Text, more) {
-		t.Errorf("findings %v, want %d and that %s", f, mostRefusals, more)
+	more := fmt.Sprintf("so are %d more questions", len(trickyQuestions)-maxListedRefusals)
+	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.QuestionRefused || !strings.Contains(f[maxListedRefusals].Text, more) {
+		t.Errorf("findings %v, want %d and that %s", f, maxListedRefusals, more)
 	}
 }
 

@@ -14,10 +14,10 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// ledgerFindings says why the ledger can't be trusted with a target: its
-// holds, its notes and what earlier runs saw may not be those of the site. It
-// is asked where the host itself keeps the stores.
-func (r *planner) ledgerFindings(ctx context.Context, j job) ([]finding.Finding, error) {
+// LedgerFindings returns why the ledger cannot be trusted for a target: it may lack the
+// site's holds, notes and history. It checks only targets whose state the agent itself
+// keeps.
+func (r *runner) LedgerFindings(ctx context.Context, j job) ([]finding.Finding, error) {
 	if !r.Gate.Hosted(j.target) {
 		return nil, nil
 	}
@@ -30,17 +30,17 @@ func (r *planner) ledgerFindings(ctx context.Context, j job) ([]finding.Finding,
 			return nil, err
 		}
 	}
-	strangers, err := Strangers(ctx, r.Ledger, r.Keepers, j.target.Name)
-	if err != nil || len(strangers) == 0 {
+	unknown, err := Strangers(ctx, r.Ledger, r.Keepers, j.target.Name)
+	if err != nil || len(unknown) == 0 {
 		return nil, err
 	}
 	return []finding.Finding{finding.New(finding.LedgerEmpty,
-		"%s: a store holds %ss of it that were saved by %s", j.target.Name, j.target.Platform.Piece(), unknownRuns(strangers))}, nil
+		"%s: a store has %ss of this target that were archived by %s", j.target.Name, j.target.Platform.Piece(), describeUnknownRuns(unknown))}, nil
 }
 
 // verifyLedger verifies the ledger once per run. A dry run verifies only the hash
 // chain, which covers the holds and notes that its report depends on.
-func (r *planner) verifyLedger(ctx context.Context) error {
+func (r *runner) verifyLedger(ctx context.Context) error {
 	v := &r.verification
 	v.Lock()
 	defer v.Unlock()
@@ -55,28 +55,28 @@ func (r *planner) verifyLedger(ctx context.Context) error {
 	return v.err
 }
 
-// checkConfig returns *Stopped if the configuration on disk differs from the one
-// that this run uses.
+// checkConfig returns a *StopError if the configuration on disk differs from the one that
+// this run uses.
 func (a *applier) checkConfig() error {
 	if a.ConfigChanged != nil && a.ConfigChanged() {
-		return stopped(finding.ConfigChanged, "%s: the configuration files have changed since mqhk started; all actions are blocked until it is restarted", a.job.target.Name)
+		return stopErrorf(finding.ConfigChanged, "%s: the configuration files have changed since mqhk started; all actions are blocked until it is restarted", a.job.target.Name)
 	}
 	return nil
 }
 
-func unknownRuns(strangers []string) string {
-	if len(strangers) == 1 {
-		return "a run which the ledger does not know, " + strangers[0]
+func describeUnknownRuns(runs []string) string {
+	if len(runs) == 1 {
+		return "a run that is not in the ledger, " + runs[0]
 	}
-	return fmt.Sprintf("%d runs which the ledger does not know, among them %s", len(strangers), strangers[0])
+	return fmt.Sprintf("%d runs that are not in the ledger, including %s", len(runs), runs[0])
 }
 
-// Strangers gives the runs that saved segments of a queue manager, of all when
-// none is named, and that the ledger does not know, but for those from before a
-// person accepted it. Without a ledger nobody knows any. A store that can't be
-// read is passed over: the question STORE fails for it, which keeps everything.
-func Strangers(ctx context.Context, l *ledger.Ledger, keepers map[string]store.Store, queueManager string) ([]string, error) {
-	saved, err := savers(ctx, keepers, queueManager)
+// UnknownRuns returns the runs that archived segments of a queue manager (of any, if
+// empty) and are not in the ledger, except those from before an operator accepted the
+// ledger. With a nil ledger, all runs are unknown. An unreadable store is skipped: the
+// STORE query fails for it, which blocks deletion.
+func Strangers(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, queueManager string) ([]string, error) {
+	saved, err := archivingRuns(ctx, backends, queueManager)
 	if err != nil || len(saved) == 0 {
 		return nil, err
 	}
@@ -101,12 +101,12 @@ func Strangers(ctx context.Context, l *ledger.Ledger, keepers map[string]store.S
 	return unknown, nil
 }
 
-// savers gives the runs that saved segments of a queue manager, and when the
-// last of each was saved.
-func savers(ctx context.Context, keepers map[string]store.Store, queueManager string) (map[string]time.Time, error) {
+// archivingRuns returns the runs that archived segments of a queue manager, with the time
+// of each run's last copy.
+func archivingRuns(ctx context.Context, backends map[string]store.Store, queueManager string) (map[string]time.Time, error) {
 	saved := make(map[string]time.Time)
-	for name, keeper := range keepers {
-		catalogue, ok := keeper.(store.Catalogue)
+	for name, backend := range backends {
+		catalogue, ok := backend.(store.Catalogue)
 		if !ok {
 			continue
 		}
@@ -119,7 +119,7 @@ func savers(ctx context.Context, keepers map[string]store.Store, queueManager st
 			}
 			run := entry.Manifest.Run
 			if run == "" {
-				run = fmt.Sprintf("(not named, in store %s)", name)
+				run = fmt.Sprintf("(unnamed, in store %s)", name)
 			}
 			if entry.Manifest.Made.After(saved[run]) {
 				saved[run] = entry.Manifest.Made
