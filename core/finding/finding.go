@@ -1,9 +1,9 @@
-// Package finding holds what mqhk has to say to a person beside its verdicts:
-// a severity, a stable code and one sentence.
+// Package finding defines the problems and observations that mqhk reports in addition to
+// its verdicts. A finding has a severity, a code and a message.
 //
-// The codes are an interface: alerts, scripts and tickets are keyed by them.
-// [Catalogue] lists every code with its severity, its meaning and its remedy;
-// docs/findings.md is written from it.
+// Codes are a stable interface: alerts, scripts and tickets depend on them. [Catalog]
+// lists every code with its severity, meaning and remedy, and docs/findings.md is
+// generated from it.
 package finding
 
 import (
@@ -11,18 +11,18 @@ import (
 	"slices"
 )
 
-// Severity says how much a finding matters. The order is the order of urgency.
+// Severity is the urgency of a finding. Higher values are more urgent.
 type Severity uint8
 
-// The three severities. A [Critical] finding makes a run exit with 3 and,
-// where it stands in an inventory, keeps every segment of that target.
+// Severities. A [Critical] finding makes a run exit with status 3. In an inventory, it
+// also blocks all deletion on that target.
 const (
 	Info Severity = iota
 	Warning
 	Critical
 )
 
-// String gives the word used in reports: info, warning or critical.
+// String returns "info", "warning" or "critical".
 func (s Severity) String() string {
 	switch s {
 	case Info:
@@ -34,10 +34,10 @@ func (s Severity) String() string {
 	}
 }
 
-// MarshalText writes the word that [Severity.String] gives.
+// MarshalText implements encoding.TextMarshaler.
 func (s Severity) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads one of the three words and refuses any other.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (s *Severity) UnmarshalText(text []byte) error {
 	parsed, err := ParseSeverity(string(text))
 	if err == nil {
@@ -46,28 +46,28 @@ func (s *Severity) UnmarshalText(text []byte) error {
 	return err
 }
 
-// ParseSeverity reads one of the three words and refuses any other.
+// ParseSeverity parses "info", "warning" or "critical".
 func ParseSeverity(word string) (Severity, error) {
 	for _, s := range []Severity{Info, Warning, Critical} {
 		if s.String() == word {
 			return s, nil
 		}
 	}
-	return Critical, fmt.Errorf("severity %q is none of info, warning, critical", word)
+	return Critical, fmt.Errorf("unknown severity %q; use info, warning or critical", word)
 }
 
-// Code is a stable slug such as "media-point-not-moving".
+// Code is a stable identifier such as "media-point-not-moving".
 type Code string
 
-// Finding is one thing that a person should know.
+// Finding is a problem or observation to report to the operator.
 type Finding struct {
 	Severity Severity `json:"severity"`
 	Code     Code     `json:"code"`
 	Text     string   `json:"text"`
 }
 
-// New makes a finding with the severity that the catalogue gives its code.
-// A code that is not in the catalogue is critical: nobody has weighed it.
+// New returns a finding with the catalog's severity for code. An unknown code is
+// critical, to be safe.
 func New(code Code, format string, args ...any) Finding {
 	severity := Critical
 	if entry, ok := Lookup(code); ok {
@@ -76,15 +76,15 @@ func New(code Code, format string, args ...any) Finding {
 	return Finding{Severity: severity, Code: code, Text: fmt.Sprintf(format, args...)}
 }
 
-// About is New for a target, whose name stands in front of the text and is no
-// part of the format: a queue manager's name may hold a per cent sign.
-func About(target string, code Code, format string, args ...any) Finding {
+// ForTarget is like [New] but prefixes the message with the target's name. The name is
+// kept out of the format string because it may contain a percent sign.
+func About /*rename:About:ForTarget*/ (target string, code Code, format string, args ...any) Finding {
 	return New(code, "%s: %s", target, fmt.Sprintf(format, args...))
 }
 
-// Worst gives the highest severity among the findings, and false when there
-// are none.
-func Worst(findings []Finding) (Severity, bool) {
+// MaxSeverity returns the highest severity among the findings, or false if there are
+// none.
+func Worst /*rename:Worst:MaxSeverity*/ (findings []Finding) (Severity, bool) {
 	if len(findings) == 0 {
 		return Info, false
 	}

@@ -15,14 +15,14 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// slug is the form of a code: alerts and file names are made of it.
-var slug = regexp.MustCompile(`^[a-z]+(-[a-z]+)*$`)
+// Codes are used in alerts and file names.
+var codePattern = regexp.MustCompile(`^[a-z]+(-[a-z]+)*$`)
 
-func TestCatalogueIsComplete(t *testing.T) {
+func TestCatalogComplete(t *testing.T) {
 	seen := map[finding.Code]bool{}
-	for _, entry := range finding.Catalogue() {
-		if !slug.MatchString(string(entry.Code)) {
-			t.Errorf("code %q is no slug", entry.Code)
+	for _, entry := range finding.Catalog() {
+		if !codePattern.MatchString(string(entry.Code)) {
+			t.Errorf("code %q is malformed", entry.Code)
 		}
 		if seen[entry.Code] {
 			t.Errorf("code %s has two entries", entry.Code)
@@ -30,7 +30,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		seen[entry.Code] = true
 		for _, text := range []string{entry.Meaning, entry.Remedy} {
 			if !strings.HasSuffix(text, ".") {
-				t.Errorf("code %s: %q is no sentence", entry.Code, text)
+				t.Errorf("code %s: %q does not end with a period", entry.Code, text)
 			}
 		}
 	}
@@ -45,12 +45,12 @@ func TestCatalogueIsComplete(t *testing.T) {
 	}
 }
 
-// declaredCodes reads the constants of type Code from the source, since a
-// constant without an entry can't be found otherwise.
+// declaredCodes parses the source for constants of type Code, which is the only way to
+// find one without a catalog entry.
 func declaredCodes(t *testing.T) map[string]finding.Code {
 	t.Helper()
 	codes := map[string]finding.Code{}
-	for _, name := range []string{"catalogue.go", "extents.go", "datasets.go", "structures.go", "archives.go"} {
+	for _, name := range []string{"catalog.go", "catalog_extents.go", "catalog_smds.go", "catalog_structures.go", "catalog_archivelogs.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -84,17 +84,17 @@ func readCodes(t *testing.T, file *ast.File, codes map[string]finding.Code) {
 	})
 }
 
-func TestCatalogueIsACopy(t *testing.T) {
-	finding.Catalogue()[0].Meaning = "changed"
-	if finding.Catalogue()[0].Meaning == "changed" {
-		t.Error("a caller can change the catalogue")
+func TestCatalogReturnsCopy(t *testing.T) {
+	finding.Catalog()[0].Meaning = "changed"
+	if finding.Catalog()[0].Meaning == "changed" {
+		t.Error("a caller can modify the catalog")
 	}
 }
 
-func TestNewTakesTheSeverityOfTheCatalogue(t *testing.T) {
-	for _, entry := range finding.Catalogue() {
+func TestNewUsesCatalogSeverity(t *testing.T) {
+	for _, entry := range finding.Catalog() {
 		if got := finding.New(entry.Code, "text"); got.Severity != entry.Severity {
-			t.Errorf("New(%s) is %s, the catalogue says %s", entry.Code, got.Severity, entry.Severity)
+			t.Errorf("New(%s) has severity %s, want %s", entry.Code, got.Severity, entry.Severity)
 		}
 	}
 	got := finding.New("never-heard-of", "%d receivers", 3)
@@ -104,7 +104,7 @@ func TestNewTakesTheSeverityOfTheCatalogue(t *testing.T) {
 	}
 }
 
-func TestSeverityReadsWhatItWrites(t *testing.T) {
+func TestSeverityRoundTrip(t *testing.T) {
 	for _, severity := range []finding.Severity{finding.Info, finding.Warning, finding.Critical} {
 		before := finding.Finding{Severity: severity, Code: finding.OnHold, Text: "case 4711"}
 		text, err := json.Marshal(before)
@@ -123,23 +123,23 @@ func TestSeverityReadsWhatItWrites(t *testing.T) {
 	}
 	untouched := finding.Warning
 	if err := untouched.UnmarshalText([]byte("fatal")); err == nil || untouched != finding.Warning {
-		t.Errorf("a refused word left %s, %v", untouched, err)
+		t.Errorf("after invalid input: severity %s, error %v", untouched, err)
 	}
 }
 
-func TestWorst(t *testing.T) {
+func TestMaxSeverity(t *testing.T) {
 	if _, ok := finding.Worst(nil); ok {
-		t.Error("no findings have a worst one")
+		t.Error("got a severity for no findings")
 	}
 	rapid.Check(t, func(t *rapid.T) {
-		codes := rapid.SliceOfN(rapid.SampledFrom(finding.Catalogue()), 1, 20).Draw(t, "codes")
+		codes := rapid.SliceOfN(rapid.SampledFrom(finding.Catalog()), 1, 20).Draw(t, "codes")
 		var findings []finding.Finding
 		for _, entry := range codes {
 			findings = append(findings, finding.New(entry.Code, "text"))
 		}
 		worst, ok := finding.Worst(findings)
 		if !ok {
-			t.Fatal("findings without a worst one")
+			t.Fatal("got no severity")
 		}
 		reached := false
 		for _, f := range findings {
@@ -154,8 +154,8 @@ func TestWorst(t *testing.T) {
 	})
 }
 
-// A queue manager's name may hold a per cent sign.
-func TestAbout(t *testing.T) {
+// A queue manager name may contain a percent sign.
+func TestForTarget(t *testing.T) {
 	if got := finding.About("QM%d", finding.RunStopped, "after %d", 3).Text; got != "QM%d: after 3" {
 		t.Errorf("%q", got)
 	}

@@ -11,21 +11,19 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// named is a code as the rest of the program names it.
-var named = regexp.MustCompile(`\bfinding\.([A-Z]\w+)`)
+var findingReference = regexp.MustCompile(`\bfinding\.([A-Z]\w+)`)
 
-// users gives the files that name each constant of a code. Tests and simulated
-// systems are none of them.
-func users(t *testing.T) map[string][]string {
+// filesByConstant returns the production files that refer to each name in this package.
+func filesByConstant(t *testing.T) map[string][]string {
 	t.Helper()
 	files := map[string][]string{}
-	for _, room := range []string{"core/observe", "core/recovery", "plugins", "agent", "cmd"} {
-		err := filepath.WalkDir(filepath.Join("..", "..", room), func(path string, _ fs.DirEntry, err error) error {
+	for _, dir := range []string{"core/observe", "core/recovery", "plugins", "agent", "cmd"} {
+		err := filepath.WalkDir(filepath.Join("..", "..", dir), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
 			}
 			text, err := os.ReadFile(path)
-			for _, found := range named.FindAllStringSubmatch(string(text), -1) {
+			for _, found := range findingReference.FindAllStringSubmatch(string(text), -1) {
 				files[found[1]] = append(files[found[1]], filepath.ToSlash(path))
 			}
 			return err
@@ -37,16 +35,16 @@ func users(t *testing.T) map[string][]string {
 	return files
 }
 
-// shared gives the codes that a log of Multiplatforms may get: all that more than
-// the code for journals names.
-func shared(t *testing.T) map[finding.Code]bool {
+// sharedCodes returns the codes that are used outside the IBM i code and can therefore be
+// reported on Multiplatforms.
+func sharedCodes(t *testing.T) map[finding.Code]bool {
 	t.Helper()
 	names := declaredCodes(t)
 	codes := map[finding.Code]bool{}
-	for name, files := range users(t) {
+	for name, files := range filesByConstant(t) {
 		for _, file := range files {
 			code, ok := names[name]
-			if ok && !strings.Contains(file, "journal") && !strings.Contains(file, "/observe/ibmi/") && !onJournals[code] {
+			if ok && !strings.Contains(file, "journal") && !strings.Contains(file, "/observe/ibmi/") && !notOnMultiplatforms[code] {
 				codes[code] = true
 			}
 		}
@@ -57,27 +55,27 @@ func shared(t *testing.T) map[finding.Code]bool {
 	return codes
 }
 
-// onJournals are codes that shared code names and only a journal gets: its rows
-// come from SQL services, it alone has remote journals, and the messages about
-// damaged objects are read there alone.
-var onJournals = map[finding.Code]bool{finding.ServiceMissing: true, finding.RemoteBehind: true, finding.ObjectDamaged: true}
+// notOnMultiplatforms lists codes that appear in shared code but are never reported on
+// Multiplatforms. It has no SQL services or remote journals, its damaged-object messages
+// are not read, and it has extent codes in place of the receiver codes.
+var notOnMultiplatforms = map[finding.Code]bool{
+	finding.ServiceMissing: true, finding.RemoteBehind: true, finding.ObjectDamaged: true,
+	finding.ReceiverLost: true, finding.ReceiverArchived: true, finding.ReceiverUnreadable: true,
+}
 
 var (
-	// ofIBMi are words that are nothing to an administrator of Linux.
-	ofIBMi = regexp.MustCompile(`\b(CHGJRN|SAVOBJ|RCDMQMIMG|RCRMQMOBJ|WRKMQM\w*|RSVMQM\w*|AMQJRNINF|QMQMMSG|AMQ74(32|60|62)|savf|journals?|receivers?|auxiliary)\b`)
-	// ofMulti are words that are nothing to an administrator of IBM i.
-	ofMulti = regexp.MustCompile(`\b(rcdmqimg|rcrmqobj|dspmqtrn|rsvmqtrn|strmqm|RECLOG|CURRLOG|AMQ7017|AMQ6767|LOGPATH|chown)\b`)
-	// part begins what is said of one platform.
-	part = regexp.MustCompile(`(?i)\bon (IBM i|Multiplatforms):`)
+	ibmiTerms  = regexp.MustCompile(`\b(CHGJRN|SAVOBJ|RCDMQMIMG|RCRMQMOBJ|WRKMQM\w*|RSVMQM\w*|AMQJRNINF|QMQMMSG|AMQ74(32|60|62)|savf|journals?|receivers?|auxiliary)\b`)
+	multiTerms = regexp.MustCompile(`\b(rcdmqimg|rcrmqobj|dspmqtrn|rsvmqtrn|strmqm|RECLOG|CURRLOG|AMQ7017|AMQ6767|LOGPATH|chown)\b`)
+	// platformPrefix starts the part of a text that applies to one platform.
+	platformPrefix = regexp.MustCompile(`(?i)\bon (IBM i|Multiplatforms):`)
 )
 
-// parts gives what a text says of both platforms, of IBM i, and of
-// Multiplatforms. A part goes as far as the next, or to the bracket in which it
-// stands.
-func parts(text string) (both, ibmi, multi string) {
+// splitByPlatform splits text into its common, IBM i and Multiplatforms parts. A
+// platform's part ends at the next prefix or at the enclosing parenthesis.
+func splitByPlatform(text string) (both, ibmi, multi string) {
 	into := &both
 	for {
-		at := part.FindStringSubmatchIndex(text)
+		at := platformPrefix.FindStringSubmatchIndex(text)
 		if at == nil {
 			break
 		}
@@ -86,7 +84,7 @@ func parts(text string) (both, ibmi, multi string) {
 			into = &multi
 		}
 		text = text[at[1]:]
-		if end := strings.IndexByte(text, ')'); part.FindStringIndex(text) == nil && end >= 0 && !strings.Contains(text[:end], "(") {
+		if end := strings.IndexByte(text, ')'); platformPrefix.FindStringIndex(text) == nil && end >= 0 && !strings.Contains(text[:end], "(") {
 			*into += text[:end]
 			into, text = &both, text[end:]
 		}
@@ -95,31 +93,31 @@ func parts(text string) (both, ibmi, multi string) {
 	return both, ibmi, multi
 }
 
-// What may be said of a log of either platform is true on both: what holds on one
-// alone says so, and nobody is left without a remedy.
-func TestSharedCodesSpeakOfBothPlatforms(t *testing.T) {
-	codes := shared(t)
-	for _, entry := range finding.Catalogue() {
-		if !codes[entry.Code] || strings.HasPrefix(entry.More, "multiplatforms.md#") {
+// A shared code must have a remedy for both platforms, and must label text that applies
+// to only one.
+func TestSharedCodesCoverBothPlatforms(t *testing.T) {
+	codes := sharedCodes(t)
+	for _, entry := range finding.Catalog() {
+		if !codes[entry.Code] || strings.HasPrefix(entry.Docs, "multiplatforms.md#") {
 			continue
 		}
-		both, ibmi, multi := parts(entry.Remedy)
+		both, ibmi, multi := splitByPlatform(entry.Remedy)
 		if common := strings.TrimSpace(both); common == "" && (ibmi == "" || multi == "") {
-			t.Errorf("%s has a remedy for one platform alone: %s", entry.Code, entry.Remedy)
+			t.Errorf("%s has a remedy for only one platform: %s", entry.Code, entry.Remedy)
 		}
-		for _, wrong := range []struct {
-			words *regexp.Regexp
-			text  string
-		}{{ofIBMi, both}, {ofMulti, both}, {ofIBMi, multi}, {ofMulti, ibmi}} {
-			if word := wrong.words.FindString(wrong.text); word != "" {
-				t.Errorf("%s: %q is nothing to one platform: %s", entry.Code, word, entry.Remedy)
+		for _, check := range []struct {
+			forbidden *regexp.Regexp
+			text      string
+		}{{ibmiTerms, both}, {multiTerms, both}, {ibmiTerms, multi}, {multiTerms, ibmi}} {
+			if word := check.forbidden.FindString(check.text); word != "" {
+				t.Errorf("%s: %q does not apply to the other platform: %s", entry.Code, word, entry.Remedy)
 			}
 		}
-		if ofIBMi.MatchString(entry.Meaning) && !strings.Contains(entry.Meaning, "extent") && part.FindStringIndex(entry.Meaning) == nil {
-			t.Errorf("%s speaks of receivers and not of extents: %s", entry.Code, entry.Meaning)
+		if ibmiTerms.MatchString(entry.Meaning) && !strings.Contains(entry.Meaning, "extent") && platformPrefix.FindStringIndex(entry.Meaning) == nil {
+			t.Errorf("%s mentions receivers but not extents: %s", entry.Code, entry.Meaning)
 		}
-		if links := entry.Pages(); len(links) == 1 && strings.HasPrefix(links[0], "ibmi.md#") {
-			t.Errorf("%s leads to the page of IBM i alone", entry.Code)
+		if links := entry.Links(); len(links) == 1 && strings.HasPrefix(links[0], "ibmi.md#") {
+			t.Errorf("%s links only to the IBM i page", entry.Code)
 		}
 	}
 }

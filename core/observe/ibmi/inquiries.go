@@ -98,7 +98,7 @@ func (g *gatherer) openWaiting(waiting []inquiry) {
 	}
 	for _, r := range g.chain.receivers {
 		if q, ok := newest[r.ID]; ok {
-			g.AddFinding(finding.JobWaits, "%s waits about %s, which %s; reply I deletes it, C leaves it: %s%s",
+			g.AddFinding(finding.JobWaiting, "%s waits about %s, which %s; reply I deletes it, C leaves it: %s%s",
 				cmp.Or(q.job(), "a job"), r.ID, inquiries[q.id], q.where(), others(counts[r.ID]))
 		}
 	}

@@ -37,14 +37,14 @@ func TestInquiries(t *testing.T) {
 		{"of another journal", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "LIBA", "LIBAB")), "", ""},
 		{"the sender's copy", row("CPA7090", "SENDER", "18.00.00", "0A", "", "", stopped), "", ""},
 
-		{"a delete waits", asked, finding.JobWaits, "job 1/QMQM/PRUNE waits about LIBA/AMQA000009, which was never saved; reply I deletes it, C leaves it: CPA7025 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
-		{"a delete waits for a remote journal", row("CPA705E", "INQUIRY", "18.00.00", "0A", "", "", "Receiver AMQA000009 in LIBA is attached to an inactive remote journal."), finding.JobWaits, "a job waits about LIBA/AMQA000009, which an inactive remote journal may lack"},
-		{"two about one", asked + row("CPA7025", "INQUIRY", "18.30.00", "0B", "", "2/QMQM/PRUNE", unsaved), finding.JobWaits, "job 2/QMQM/PRUNE waits about LIBA/AMQA000009"},
+		{"a delete waits", asked, finding.JobWaiting, "job 1/QMQM/PRUNE waits about LIBA/AMQA000009, which was never saved; reply I deletes it, C leaves it: CPA7025 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
+		{"a delete waits for a remote journal", row("CPA705E", "INQUIRY", "18.00.00", "0A", "", "", "Receiver AMQA000009 in LIBA is attached to an inactive remote journal."), finding.JobWaiting, "a job waits about LIBA/AMQA000009, which an inactive remote journal may lack"},
+		{"two about one", asked + row("CPA7025", "INQUIRY", "18.30.00", "0B", "", "2/QMQM/PRUNE", unsaved), finding.JobWaiting, "job 2/QMQM/PRUNE waits about LIBA/AMQA000009"},
 		{"it was answered", asked + row("", "REPLY", "18.01.00", "0B", "0A", "", "C"), "", ""},
 		{"it has gone", strings.ReplaceAll(asked, "AMQA000009", "AMQA000003"), "", ""},
 		{"before it was attached: another of the name", strings.ReplaceAll(asked, "18.00", "14.59"), "", ""},
 		{"of another library", strings.ReplaceAll(asked, "LIBA", "LIBZ"), "", ""},
-		{"by its substitution data", "QSYS,QSYSOPR,CPA7025,INQUIRY,2026-05-27-18.00.00.000000,0A,,,nie gesichert,AMQA000009LIBA      \n", finding.JobWaits, "LIBA/AMQA000009"},
+		{"by its substitution data", "QSYS,QSYSOPR,CPA7025,INQUIRY,2026-05-27-18.00.00.000000,0A,,,nie gesichert,AMQA000009LIBA      \n", finding.JobWaiting, "LIBA/AMQA000009"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -33,7 +33,7 @@ func (g *gatherer) readMarks() {
 		g.first = m
 		g.marks = append(g.marks, m)
 		if m.name == "" && !m.gone {
-			g.AddFinding(finding.MarkByTime, "%s gives a time and no receiver: the time alone places the recovery point", m.source)
+			g.AddFinding(finding.RecoveryPointByTime, "%s gives a time and no receiver: the time alone places the recovery point", m.source)
 		}
 	}
 	g.readMessages()
@@ -184,7 +184,7 @@ func (g *gatherer) compareSources() {
 	if len(kinds) < 2 || first.IsZero() || first.Second().Equal(older.Second().Time) {
 		return
 	}
-	g.AddFinding(finding.MarksDisagree, "AMQJRNINF gives %s, but the older of AMQ7460 and AMQ7462 is %s; the older counts", first, older)
+	g.AddFinding(finding.RecoveryPointsDisagree, "AMQJRNINF gives %s, but the older of AMQ7460 and AMQ7462 is %s; the older counts", first, older)
 	if first.Before(older.Time) {
 		restart := g.first
 		restart.kind = recovery.Restart

@@ -64,7 +64,7 @@ func (g *gatherer) place(line []piece, lives []life, m mark) int {
 		return g.untie(line, lives, named, m)
 	}
 	timed := g.clock.lowest(lives, m.entry)
-	g.AddFinding(finding.MarksDisagree, "%s names %s and gives %s, when that receiver was not attached; the older reading counts", m.source, m.name, m.entry)
+	g.AddFinding(finding.RecoveryPointsDisagree, "%s names %s and gives %s, when that receiver was not attached; the older reading counts", m.source, m.name, m.entry)
 	return min(named, timed)
 }
 
@@ -160,7 +160,7 @@ func (g *gatherer) placeGone(line []piece, lives []life, m mark) int {
 			return at
 		}
 	}
-	g.AddFinding(finding.MarkNotInChain, "%s says that the receiver of the entry of %s is not on the system, but by its time that is %s, which is; if it was restored by hand, let the queue manager publish again", m.source, m.entry, line[at].segment.ID)
+	g.AddFinding(finding.RecoveryPointNotInChain, "%s says that the receiver of the entry of %s is not on the system, but by its time that is %s, which is; if it was restored by hand, let the queue manager publish again", m.source, m.entry, line[at].segment.ID)
 	return nowhere
 }
 
