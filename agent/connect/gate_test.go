@@ -3,17 +3,16 @@ package connect
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins"
 )
 
 // able is a connection that could change things: only the gate stops it.
 type able struct{ opened *int }
 
-func (a able) Reader(context.Context) (Reader, error) { return player{}, nil }
+func (a able) Reader(context.Context) (Reader, error) { return nil, nil }
 func (a able) Writer(context.Context) (Writer, error) { *a.opened++; return writer{}, nil }
 
 type writer struct{ Writer }
@@ -38,16 +37,16 @@ func TestNoWriterInADryRun(t *testing.T) {
 	}
 }
 
-func TestTranscriptHasNoWriter(t *testing.T) {
-	script, err := transcript.Parse("t", strings.NewReader(">>> QMGR QM1 ibmi\n"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	gate := New(Apply, map[string]Dialer{"QM1": Transcript(script)})
-	if _, err := gate.Writer(t.Context(), mq.Target{Name: "QM1"}, anyScope{}); !errors.Is(err, ErrReadOnly) {
-		t.Errorf("error %v, want ErrReadOnly", err)
-	}
-	if _, err := gate.Reader(t.Context(), mq.Target{Name: "QM2"}); err == nil || !strings.Contains(err.Error(), "QM2") {
-		t.Errorf("error %v, want one that names QM2", err)
+// A member of a group is changed through the group's writer.
+func TestMembersAreTheTargets(t *testing.T) {
+	g := &scopedWriter{target: mq.Target{Name: "QSG1", Group: true, Members: []string{"QM01", "QM02"}}}
+	for name, want := range map[string]bool{"QSG1": true, "QM02": true, "QM03": false, "qm01": false, "": false} {
+		if g.owns(name) != want {
+			t.Errorf("%q: %v", name, !want)
+		}
 	}
 }
+
+type anyScope struct{}
+
+func (anyScope) CheckScope(mq.Target, string, plugins.Command) error { return nil }

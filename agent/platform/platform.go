@@ -55,6 +55,8 @@ type Info struct {
 
 	// SaveFiles is set if a store needs a library for save files.
 	SaveFiles bool
+	// UserProfiles is set if a simulated connection can act as a named user.
+	UserProfiles bool
 
 	// Migrates is set if the system's storage manager performs archive actions.
 	// Such a platform uses no stores, so required segments are kept under every

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 )
@@ -36,7 +37,7 @@ func TestEligible(t *testing.T) {
 	}
 	target := script.Targets()[0]
 	for _, test := range tests {
-		gate := connect.New(connect.Plan, map[string]connect.Dialer{target.Name: connect.Transcript(script)})
+		gate := connect.New(connect.Plan, map[string]connect.Dialer{target.Name: replay.Dial(script)})
 		answer, err := Eligible(t.Context(), gate, target, test.bindings, test.segment)
 		if err != nil {
 			t.Fatal(err)

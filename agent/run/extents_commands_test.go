@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
@@ -14,21 +16,20 @@ import (
 // thousands of process starts.
 type fakeCommands struct{ host *fakemq.Host }
 
-func (f fakeCommands) Look(context.Context) (connect.Runner, error)   { return f, nil }
-func (f fakeCommands) Change(context.Context) (connect.Runner, error) { return f, nil }
-func (f fakeCommands) DataRoot() string                               { return f.host.Root }
-func (fakeCommands) Now() time.Time                                   { return time.Now() }
-func (fakeCommands) Room() (size, free int64, limited bool)           { return 0, 0, false }
-func (fakeCommands) Close() error                                     { return nil }
+func (fakeCommands) IsLocal() bool { return true }
 
-func (f fakeCommands) Run(ctx context.Context, argv []string, input []byte) (connect.Ended, error) {
+func (f fakeCommands) OpenHost(context.Context, connect.Mode) (connect.Host, error) {
+	return connect.Host{Exec: f, Files: local.FS{}, DataRoot: f.host.Root, Now: time.Now, Close: func() error { return nil }}, nil
+}
+
+func (f fakeCommands) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
 	if ctx.Err() != nil {
-		return connect.Ended{}, context.Cause(ctx)
+		return connect.ExecResult{}, context.Cause(ctx)
 	}
 	var stdout, stderr bytes.Buffer
-	code, ok := fakemq.Run(f.host.Bin, argv, bytes.NewReader(input), &stdout, &stderr)
+	code, ok := fakemq.Run(f.host.Bin, argv, stdin, &stdout, &stderr)
 	if !ok {
-		return connect.Ended{}, fmt.Errorf("%w: no fake command %s", connect.ErrNotSent, argv[0])
+		return connect.ExecResult{}, fmt.Errorf("%w: no fake command %s", connect.ErrNotSent, argv[0])
 	}
-	return connect.Ended{Output: stdout.Bytes(), Said: stderr.Bytes(), Code: code}, nil
+	return connect.ExecResult{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), ExitCode: code}, nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
@@ -138,11 +139,10 @@ func (s *extentSite) reopen() {
 func (s *extentSite) order(mode connect.Mode, policy string) Order {
 	s.t.Helper()
 	o := s.station.order(mode, policy)
-	settings := local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}
+	dial := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
 	if !testrun.Nightly() {
-		settings.Commands = fakeCommands{s.host}
+		dial = multi.Dial(fakeCommands{s.host})
 	}
-	dial := local.Dial(settings)
 	if s.wrap != nil {
 		dial = s.wrap(dial)
 	}

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/ledger"
+	zosdriver "github.com/mqhk/mqhk/agent/platform/zos"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -192,7 +194,7 @@ func (g *groupSite) order(mode connect.Mode, names ...string) Order {
 		g.must(err)
 		chosen = append(chosen, found...)
 	}
-	dial := connect.Hosted(countingDialer{connect.NewEstates().ZOS(g.dir), g}, Knowledge{Ledger: g.ledger})
+	dial := connect.Hosted(countingDialer{zosdriver.Dial(simconn.NewEstates().Transport(g.dir, "QSG1")), g}, Knowledge{Ledger: g.ledger})
 	g.runs++
 	return Order{
 		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: chosen, Targets: []mq.Target{g.target}, Ledger: g.ledger,

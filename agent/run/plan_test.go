@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -149,7 +150,7 @@ func order(t *testing.T, text string, started keepers) Order {
 	return Order{
 		Binds: noConstraints,
 		ID:    "r1", Policies: chosen, Targets: script.Targets(), Plugins: started,
-		Gate: connect.New(connect.Plan, map[string]connect.Dialer{"QM1": connect.Transcript(script)}),
+		Gate: connect.New(connect.Plan, map[string]connect.Dialer{"QM1": replay.Dial(script)}),
 		Log:  slog.New(slog.DiscardHandler),
 		Now:  func() time.Time { return time.Unix(0, 0).UTC() },
 	}

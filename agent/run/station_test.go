@@ -15,7 +15,9 @@ import (
 	"github.com/mqhk/mqhk/agent/store/dirstore"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/ledger"
+	ibmidriver "github.com/mqhk/mqhk/agent/platform/ibmi"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
@@ -198,7 +200,7 @@ func (s *station) order(mode connect.Mode, policy string) Order {
 	chosen, err := configuration.Find(policy)
 	s.must(err)
 	keepers := map[string]store.Store{"vault": s.keeper}
-	dial := connect.NewEstates().At(s.dir)
+	dial := ibmidriver.Dial(simconn.NewEstates().Transport(s.dir, "ORDERS"))
 	if s.wrap != nil {
 		dial = s.wrap(dial)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
@@ -23,7 +24,7 @@ func (s *extentSite) without(mode connect.Mode, prefix []string) record.Record {
 	s.must(err)
 	o := s.order(mode, "saved")
 	o.Keepers = map[string]store.Store{"vault": strict}
-	dial := local.Dial(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute, Prefix: prefix})
+	dial := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute, Prefix: prefix}))
 	o.Gate = connect.New(mode, map[string]connect.Dialer{s.target.Name: connect.Hosted(dial, Knowledge{s.ledger, o.Keepers})})
 	record, err := Run(s.t.Context(), o)
 	s.must(err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -270,7 +271,7 @@ func TestThousandTargetsOneStart(t *testing.T) {
 	script := thousand(t, n)
 	dial := map[string]connect.Dialer{}
 	for _, target := range script.Targets() {
-		dial[target.Name] = connect.Transcript(script)
+		dial[target.Name] = replay.Dial(script)
 	}
 	o := order(t, onePolicy, newKeepers())
 	started := newProcesses("plans nothing")

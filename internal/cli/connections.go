@@ -6,6 +6,10 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/connect/replay"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -49,7 +53,7 @@ type way struct {
 
 // dial gives the way to a target. The kinds are those of [connections]; others
 // the reader of the configuration has refused.
-func dial(t mq.Target, c *policies.Connection, estates *connect.Estates) (way, error) {
+func dial(t mq.Target, c *policies.Connection, estates *simconn.Estates) (way, error) {
 	settings, err := policies.DecodeConfig(c.Settings, connections()[c.Kind])
 	if err != nil {
 		return way{}, err
@@ -58,10 +62,10 @@ func dial(t mq.Target, c *policies.Connection, estates *connect.Estates) (way, e
 	case simConnection:
 		return simulate(t, within(c.Settings.Dir(), settings.String("estate")), settings.String("user"), estates)
 	case localConnection:
-		return way{dialer: local.Dial(local.Settings{
+		return way{dialer: multi.Dial(local.New(local.Settings{
 			Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
 			DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
-		})}, nil
+		}))}, nil
 	default:
 		recorded, err := transcript.Open(within(c.Settings.Dir(), settings.String("path")))
 		if err != nil {
@@ -71,7 +75,7 @@ func dial(t mq.Target, c *policies.Connection, estates *connect.Estates) (way, e
 		by := besideHost(t, recorded)
 		if most := settings.Duration("max_age"); most > 0 {
 			written, _ := recorded.Clock(t.Name)
-			by.dialer = connect.Fresh(by.dialer, written, most)
+			by.dialer = replay.WithMaxAge(by.dialer, written, most)
 		}
 		return by, nil
 	}
@@ -82,18 +86,17 @@ func dial(t mq.Target, c *policies.Connection, estates *connect.Estates) (way, e
 // the host answers for earlier runs too, unless the transcript does.
 func besideHost(t mq.Target, recorded *transcript.Transcript) way {
 	hosted := t.Platform == mq.ZOS && !recorded.SaysHost()
-	return way{dialer: connect.Transcript(recorded), recorded: true, hosted: hosted}
+	return way{dialer: replay.Dial(recorded), recorded: true, hosted: hosted}
 }
 
 // simulate returns the connection to a target in a simulated estate.
-func simulate(t mq.Target, dir, user string, estates *connect.Estates) (way, error) {
-	switch {
-	case t.Platform == mq.IBMi:
-		return way{dialer: connect.As(estates.At(dir), user), estate: dir}, nil
-	case user != "":
+func simulate(t mq.Target, dir, user string, estates *simconn.Estates) (way, error) {
+	if user != "" && !drivers.For(t).Info().UserProfiles {
 		return way{}, fmt.Errorf("%s: a user is for IBM i: on other platforms the user who runs mqhk asks", t)
-	case t.Platform == mq.ZOS:
-		return way{dialer: estates.ZOS(dir), estate: dir}, nil
 	}
-	return way{dialer: local.Dial(local.Settings{Commands: estates.Machine(dir, t.Name)}), estate: dir}, nil
+	dialer, err := drivers.Dial(t, estates.Transport(dir, t.Name))
+	if err != nil {
+		return way{}, err
+	}
+	return way{dialer: connect.As(dialer, user), estate: dir}, nil
 }

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -65,7 +65,7 @@ const minLedgerSpace = 8 << 20
 // A run that fails for that reason cannot record its failure, even when there
 // is still enough space to open the ledger.
 func checkLedgerSpace(l *ledger.Ledger, dir string) error {
-	size, free, err := local.DiskSpace(dir)
+	size, free, err := fsys.DiskSpace(dir)
 	if err == nil && size > 0 && free < minLedgerSpace { // some file systems report no size
 		return fmt.Errorf("%s: the file system is full or nearly full (%d KiB free), so runs may fail without a record; free at least %d MiB",
 			dir, free>>10, minLedgerSpace>>20)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -128,7 +129,7 @@ func (c commented) WriteTo(w io.Writer) (int64, error) {
 // transcript plans the one target and keeps what it was asked, the host included.
 func (w *work) transcript(ctx context.Context) (*transcript.Transcript, error) {
 	target := w.found.targets[0]
-	kept := connect.Record(w.found.dial[target.Name], target)
+	kept := replay.Record(w.found.dial[target.Name], target)
 	w.found.dial[target.Name] = noticing{kept, target}
 	w.recording = true
 	record, err := w.makePlan(ctx)
@@ -146,7 +147,7 @@ func (w *work) transcript(ctx context.Context) (*transcript.Transcript, error) {
 // noticing asks for the notes at once, which no plan on this platform may ask
 // for: the record holds all that the host knew.
 type noticing struct {
-	*connect.Recording
+	*replay.Recording
 	target mq.Target
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -189,7 +190,7 @@ func fromEstate(ctx context.Context, dir string) (reachable, error) {
 	if len(found.targets) == 0 {
 		return found, usage("the estate in %s has no queue manager: mqhk sim init adds one", dir)
 	}
-	estates := connect.NewEstates() // of all: they share the estate
+	estates := simconn.NewEstates() // of all: they share the estate
 	for _, t := range found.targets {
 		by, err := simulate(t, dir, "", estates)
 		if err != nil {
@@ -204,7 +205,7 @@ func fromEstate(ctx context.Context, dir string) (reachable, error) {
 // for those that the patterns select, so a broken one does not affect the others.
 func fromConfiguration(configuration *policies.Configuration, patterns []string) (reachable, error) {
 	var found reachable
-	estates := connect.NewEstates()
+	estates := simconn.NewEstates()
 	for _, t := range configuration.Targets {
 		if t.Connection == nil {
 			continue // a group whose members have their own

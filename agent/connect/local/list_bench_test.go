@@ -21,9 +21,9 @@ func BenchmarkList(b *testing.B) {
 	}
 	for name, prefix := range map[string][]string{"this machine": nil, "prefix": {"env"}} {
 		b.Run(name, func(b *testing.B) {
-			m := newMachine(Settings{Prefix: prefix, Timeout: defaultTimeout})
+			m := New(Settings{Prefix: prefix})
 			for b.Loop() {
-				body, err := m.files.list(b.Context(), folder)
+				body, err := m.files().List(b.Context(), folder)
 				if lines := bytes.Count(body, []byte("\n")); err != nil || lines != many {
 					b.Fatal(lines, err)
 				}

@@ -9,11 +9,12 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // native looks at the files of this machine.
-type native struct{}
+type FS struct{}
 
 // waiting has something done that can't be told to stop: a file system that does
 // not answer holds it, and not who asked.
@@ -35,7 +36,7 @@ func waiting(ctx context.Context, do func() ([]byte, error)) ([]byte, error) {
 	}
 }
 
-func (native) read(ctx context.Context, path string) ([]byte, error) {
+func (FS) ReadFile(ctx context.Context, path string) ([]byte, error) {
 	return waiting(ctx, func() ([]byte, error) { return readRegular(path) })
 }
 
@@ -53,17 +54,17 @@ func readRegular(path string) (_ []byte, err error) {
 		return nil, err
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is no regular file", path)
-	case info.Size() > mostOutput:
-		return nil, fmt.Errorf("%s has %d bytes, more than %d MiB", path, info.Size(), mostOutput>>20)
+	case info.Size() > connect.MaxOutput:
+		return nil, fmt.Errorf("%s has %d bytes, more than %d MiB", path, info.Size(), connect.MaxOutput>>20)
 	}
-	body, err := io.ReadAll(io.LimitReader(f, mostOutput+1))
-	if err == nil && len(body) > mostOutput {
-		err = fmt.Errorf("%s has more than %d MiB", path, mostOutput>>20)
+	body, err := io.ReadAll(io.LimitReader(f, connect.MaxOutput+1))
+	if err == nil && len(body) > connect.MaxOutput {
+		err = fmt.Errorf("%s has more than %d MiB", path, connect.MaxOutput>>20)
 	}
 	return body, err
 }
 
-func (native) list(ctx context.Context, path string) ([]byte, error) {
+func (FS) List(ctx context.Context, path string) ([]byte, error) {
 	return waiting(ctx, func() ([]byte, error) { return listFolder(ctx, path) })
 }
 
@@ -92,9 +93,9 @@ func listFolder(ctx context.Context, path string) (_ []byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		e := entry{name: name, bytes: info.Size(), modified: info.ModTime(), mode: modeText(info.Mode())}
-		e.owner = owners.of(info)
-		out = e.appendTo(out)
+		e := connect.DirEntry{Name: name, Size: info.Size(), Modified: info.ModTime(), Mode: modeText(info.Mode())}
+		e.Owner = owners.of(info)
+		out = e.AppendLine(out)
 	}
 	return out, nil
 }
@@ -108,13 +109,13 @@ func namesIn(root *os.Root) (_ []string, err error) {
 	return dir.Readdirnames(-1)
 }
 
-func (native) space(ctx context.Context, path string) ([]byte, error) {
+func (FS) Space(ctx context.Context, path string) ([]byte, error) {
 	return waiting(ctx, func() ([]byte, error) {
-		size, free, err := DiskSpace(path)
+		size, free, err := fsys.DiskSpace(path)
 		if err != nil {
 			return nil, &fs.PathError{Op: "statfs", Path: path, Err: err}
 		}
-		return spaceLines(size, free), nil
+		return connect.FormatSpace(size, free), nil
 	})
 }
 
@@ -156,10 +157,9 @@ func modeText(mode fs.FileMode) string {
 	return string(text)
 }
 
-// fingerprintOf is what observe makes of the line of a file.
-func fingerprintOf(info fs.FileInfo) string {
-	return multi.Extent{Bytes: info.Size(), Modified: info.ModTime()}.Fingerprint()
-}
-
 // number gives a user or group without a name.
 func number(id uint32) string { return strconv.FormatUint(uint64(id), 10) }
+
+func fingerprintOf(info fs.FileInfo) string {
+	return connect.FileFingerprint(info.Size(), info.ModTime())
+}

@@ -14,7 +14,7 @@ import (
 // restore writes the copy beside its neighbours under a name that MQ does not
 // take for an extent, and gives it its own name when it is whole and durable. A
 // file that has that name stays.
-func (h *held) restore(ctx context.Context, name, neighbour string, size int64, content io.Reader) error {
+func (h *held) Restore(ctx context.Context, name, neighbour string, size int64, content io.Reader) error {
 	beside, err := h.root.Lstat(neighbour)
 	switch {
 	case err != nil:
@@ -23,21 +23,21 @@ func (h *held) restore(ctx context.Context, name, neighbour string, size int64, 
 		return fmt.Errorf("the copy has %d bytes and its neighbour %s %d: it is no extent of this log", size, neighbour, beside.Size())
 	}
 	if _, err := h.root.Lstat(name); err == nil {
-		return fmt.Errorf("%s: %w", name, connect.ErrThere)
+		return fmt.Errorf("%s: %w", name, connect.ErrExists)
 	}
-	if err := h.discard(ctx, name); err != nil {
+	if err := h.Discard(ctx, name); err != nil {
 		return err
 	}
-	if err := h.fill(ctx, part(name), beside, content); err != nil {
-		return errors.Join(err, h.discard(context.WithoutCancel(ctx), name))
+	if err := h.fill(ctx, connect.TempName(name), beside, content); err != nil {
+		return errors.Join(err, h.Discard(context.WithoutCancel(ctx), name))
 	}
 	// A rename would put it in the place of a file that came there meanwhile; a
 	// link does not.
-	err = h.root.Link(part(name), name)
+	err = h.root.Link(connect.TempName(name), name)
 	if errors.Is(err, fs.ErrExist) {
-		err = fmt.Errorf("%s: %w", name, connect.ErrThere)
+		err = fmt.Errorf("%s: %w", name, connect.ErrExists)
 	}
-	return errors.Join(err, h.discard(context.WithoutCancel(ctx), name), h.force(ctx))
+	return errors.Join(err, h.Discard(context.WithoutCancel(ctx), name), h.Sync(ctx))
 }
 
 // fill writes a new file whole, synced, with owner and mode of its neighbour.
@@ -50,7 +50,7 @@ func (h *held) fill(ctx context.Context, name string, beside fs.FileInfo, conten
 	if err := likeNeighbour(f, beside); err != nil {
 		return err
 	}
-	written, err := io.Copy(f, whileLive{ctx, io.LimitReader(content, beside.Size()+1)})
+	written, err := io.Copy(f, connect.ContextReader(ctx, io.LimitReader(content, beside.Size()+1)))
 	switch {
 	case err != nil:
 		return err
@@ -61,15 +61,15 @@ func (h *held) fill(ctx context.Context, name string, beside fs.FileInfo, conten
 }
 
 // discard takes the part of a restore away.
-func (h *held) discard(_ context.Context, name string) error {
-	info, err := h.root.Lstat(part(name))
+func (h *held) Discard(_ context.Context, name string) error {
+	info, err := h.root.Lstat(connect.TempName(name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return fmt.Errorf("%s is no regular file, and nothing that mqhk left", part(name))
+		return fmt.Errorf("%s is no regular file, and nothing that mqhk left", connect.TempName(name))
 	}
-	return h.root.Remove(part(name))
+	return h.root.Remove(connect.TempName(name))
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"syscall"
 	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
 )
 
 // stranger is a user that is neither root nor who runs the tests.
@@ -60,19 +62,19 @@ func TestRestoreForAnother(t *testing.T) {
 	neighbour := ofAnother{info, *info.Sys().(*syscall.Stat_t)}
 	neighbour.stat.Uid = stranger + 1
 	powerless(t, func() {
-		err = open.(*held).fill(t.Context(), part("S0000105.LOG"), neighbour, bytes.NewReader(content))
+		err = open.(*held).fill(t.Context(), connect.TempName("S0000105.LOG"), neighbour, bytes.NewReader(content))
 	})
 	if !errors.Is(err, fs.ErrPermission) || !contains(err, "giving it to 64008:", "who owns its neighbours", "run mqhk as that user") {
 		t.Errorf("%v", err)
 	}
-	must(t, open.discard(t.Context(), "S0000105.LOG"))
+	must(t, open.Discard(t.Context(), "S0000105.LOG"))
 	if os.Getuid() != 0 {
 		return // nobody else's file can be made
 	}
 
 	// The whole of it, beside files of root.
 	powerless(t, func() {
-		err = open.restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content))
+		err = open.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content))
 	})
 	if !errors.Is(err, fs.ErrPermission) || !contains(err, "giving it to root:") {
 		t.Errorf("%v", err)
@@ -82,7 +84,7 @@ func TestRestoreForAnother(t *testing.T) {
 	}
 	// Root gives it away.
 	must(t, os.Chown(s.path(104), stranger, stranger))
-	must(t, open.restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content)))
+	must(t, open.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content)))
 	info, err = os.Lstat(s.path(105))
 	must(t, err)
 	if stat := info.Sys().(*syscall.Stat_t); stat.Uid != stranger || stat.Gid != stranger || info.Mode() != 0o640 && info.Mode() != 0o660 {
@@ -99,11 +101,11 @@ func TestRestoreForAnotherInContainer(t *testing.T) {
 	if _, err := os.Stat("/usr/bin/stat"); err != nil {
 		t.Skip(err)
 	}
-	s := newStation(t, case18(), func(s *Settings) { s.Prefix = []string{"env", "PATH=" + bin + ":" + os.Getenv("PATH")} })
+	s := newStation(t, case18(), "env", "PATH="+bin+":"+os.Getenv("PATH"))
 	must(t, os.Remove(s.path(105)))
 	before := s.names()
 	open := s.folder()
-	err := open.restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(make([]byte, 65536)))
+	err := open.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(make([]byte, 65536)))
 	if !contains(err, "Operation not permitted") {
 		t.Errorf("%v", err)
 	}

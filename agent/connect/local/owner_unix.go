@@ -9,7 +9,7 @@ import (
 	"os/user"
 	"syscall"
 
-	"golang.org/x/sys/unix"
+	"github.com/mqhk/mqhk/agent/connect"
 )
 
 // withoutWaiting keeps the opening of a pipe from waiting for its other end.
@@ -30,10 +30,10 @@ func (o owners) of(info fs.FileInfo) string {
 		return known
 	}
 	owner, group := number(stat.Uid), number(stat.Gid)
-	if u, err := user.LookupId(owner); err == nil && plainName(u.Username) {
+	if u, err := user.LookupId(owner); err == nil && connect.IsPlainName(u.Username) {
 		owner = u.Username
 	}
-	if g, err := user.LookupGroupId(group); err == nil && plainName(g.Name) {
+	if g, err := user.LookupGroupId(group); err == nil && connect.IsPlainName(g.Name) {
 		group = g.Name
 	}
 	o[key] = owner + ":" + group
@@ -44,7 +44,7 @@ func (o owners) of(info fs.FileInfo) string {
 func namesOf(info fs.FileInfo) (uint64, error) {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return 0, errPlatform
+		return 0, connect.ErrUnsupportedOS
 	}
 	return uint64(stat.Nlink), nil //nolint:unconvert // its type differs between systems
 }
@@ -58,7 +58,7 @@ func likeNeighbour(f *os.File, neighbour fs.FileInfo) error {
 	want, ok := neighbour.Sys().(*syscall.Stat_t)
 	have, also := own.Sys().(*syscall.Stat_t)
 	if !ok || !also {
-		return errPlatform
+		return connect.ErrUnsupportedOS
 	}
 	if want.Uid != have.Uid || want.Gid != have.Gid {
 		if err := f.Chown(int(want.Uid), int(want.Gid)); err != nil {
@@ -66,15 +66,4 @@ func likeNeighbour(f *os.File, neighbour fs.FileInfo) error {
 		}
 	}
 	return f.Chmod(neighbour.Mode().Perm())
-}
-
-// DiskSpace returns the size and the free space, in bytes, of the file system
-// that contains path. Blocks reserved for root are excluded.
-func DiskSpace(path string) (size, free uint64, err error) {
-	var stat unix.Statfs_t
-	if err := unix.Statfs(path, &stat); err != nil {
-		return 0, 0, err
-	}
-	size, free = room(blockSize(stat), uint64(stat.Blocks), uint64(stat.Bfree), uint64(stat.Bavail)) //nolint:unconvert // their types differ between systems
-	return size, free, nil
 }

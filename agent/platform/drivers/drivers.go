@@ -4,6 +4,7 @@ package drivers
 import (
 	"fmt"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/ibmi"
 	"github.com/mqhk/mqhk/agent/platform/multi"
@@ -25,4 +26,19 @@ func For(target mq.Target) platform.Driver {
 		panic(fmt.Sprintf("no driver for the platform of target %s", target))
 	}
 	return driver
+}
+
+// Dial returns the dialer of the target's platform over transport. It fails if the
+// transport cannot carry that platform's commands.
+func Dial(target mq.Target, transport connect.Transport) (connect.Dialer, error) {
+	if t, ok := transport.(connect.CLTransport); ok && target.Platform == mq.IBMi {
+		return ibmi.Dial(t), nil
+	}
+	if t, ok := transport.(connect.HostTransport); ok && target.Platform == mq.Multiplatforms {
+		return multi.Dial(t), nil
+	}
+	if t, ok := transport.(connect.SubmitTransport); ok && target.Platform == mq.ZOS {
+		return zos.Dial(t), nil
+	}
+	return nil, fmt.Errorf("%s: this kind of connection does not support %s", target, target.Platform)
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
@@ -29,7 +30,7 @@ type housekeeper struct {
 func newHousekeeper(t *testing.T) *housekeeper {
 	t.Helper()
 	h := &housekeeper{station: newStation(t, "ORDERS")}
-	h.user = connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": connect.As(connect.NewEstates().At(h.dir), "MQHK")})
+	h.user = connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": connect.As(Dial(simconn.NewEstates().Transport(h.dir, "ORDERS")), "MQHK")})
 	h.officer("CRTUSRPRF USRPRF(MQHK)", "GRTOBJAUT OBJ(MQVAULT) OBJTYPE(*LIB) USER(*PUBLIC) AUT(*EXCLUDE)")
 	return h
 }
@@ -270,7 +271,7 @@ func (h *housekeeper) restore() error {
 		w, err := h.gate.Writer(h.t.Context(), h.target("ORDERS"), Driver{})
 		h.must(err)
 		h.must(w.Discard(h.t.Context(), oldest, vault))
-		if _, err := w.Restore(h.t.Context(), recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content)); !errors.Is(err, connect.ErrThere) {
+		if _, err := w.Restore(h.t.Context(), recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content)); !errors.Is(err, connect.ErrExists) {
 			h.must(err)
 		}
 		h.must(w.Close())

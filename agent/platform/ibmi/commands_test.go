@@ -77,7 +77,7 @@ func TestRestoreStatements(t *testing.T) {
 		want  error // nil: any
 	}{
 		{id, connect.Store{Kind: "directory"}, connect.ErrNoLibrary},
-		{id, connect.Store{Kind: "external", Library: "MQVAULT"}, connect.ErrSiteSaves},
+		{id, connect.Store{Kind: "external", Library: "MQVAULT"}, connect.ErrExternalStore},
 		{id, connect.Store{Kind: "savf", Library: "MQ VAULT"}, nil},
 	} {
 		if commands, err := (Driver{}).RestoreCommands(test.id, test.store); err == nil || len(commands) > 0 || test.want != nil && !errors.Is(err, test.want) {

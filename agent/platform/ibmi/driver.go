@@ -21,7 +21,7 @@ import (
 type Driver struct{}
 
 // Info describes IBM i.
-func (Driver) Info() platform.Info { return platform.Info{SaveFiles: true} }
+func (Driver) Info() platform.Info { return platform.Info{SaveFiles: true, UserProfiles: true} }
 
 // Observe reads the queue manager's journal.
 func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
@@ -62,14 +62,14 @@ func numberText(n uint64) string {
 func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([]plugins.Command, error) {
 	switch action.Kind {
 	case plugins.KindDelete:
-		c, err := connect.DeleteReceiver(action.Segment, unsaved)
+		c, err := deleteReceiver(action.Segment, unsaved)
 		if err != nil {
 			return nil, err
 		}
 		return []plugins.Command{c}, nil
 	case plugins.KindArchive:
-		s, err := connect.SaveFileFor(action.Segment, to)
-		if errors.Is(err, connect.ErrNoLibrary) || errors.Is(err, connect.ErrSiteSaves) {
+		s, err := saveFileFor(action.Segment, to)
+		if errors.Is(err, connect.ErrNoLibrary) || errors.Is(err, connect.ErrExternalStore) {
 			return nil, nil
 		}
 		if err != nil {
@@ -84,7 +84,7 @@ func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([
 // RestoreCommands returns the CL commands that restore a receiver. mqhk fills the
 // save file between the first two.
 func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]plugins.Command, error) {
-	s, err := connect.SaveFileFor(id, from)
+	s, err := saveFileFor(id, from)
 	if err != nil {
 		return nil, fmt.Errorf("restoring receiver %s: %w", id, err)
 	}

@@ -1,6 +1,7 @@
 package ibmi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -126,7 +128,7 @@ func (a aim) saveFile(keyword string) error {
 		return fmt.Errorf("%s does not name a save file with its library", a.said(keyword))
 	case strings.HasPrefix(file.Library, "QSYS") || strings.HasPrefix(file.Library, "QMQM"):
 		return fmt.Errorf("%s is in a library of the system or of MQ", a.said(keyword))
-	case connect.IsOwnSaveFile(file.Name):
+	case ownSaveFile.MatchString(file.Name):
 		return fmt.Errorf("%s has a name that the copies of mqhk have", a.said(keyword))
 	}
 	return nil
@@ -154,4 +156,22 @@ func all(values []cl.Value, fit func(cl.Value) bool) bool {
 		}
 	}
 	return true
+}
+
+var _ connect.LibraryFinder = Driver{}
+
+// FindLibrary returns the library of the queue manager's journal.
+func (Driver) FindLibrary(ctx context.Context, querier mq.Asker, target mq.Target) (string, error) {
+	facts, err := ibmi.ReadJournal(ctx, querier, target)
+	if err != nil {
+		return "", err
+	}
+	if facts.Journal.Library != "" {
+		return facts.Journal.Library, nil
+	}
+	err = errors.New("its journal was not found")
+	for _, f := range facts.Inventory.Open {
+		err = fmt.Errorf("%w; %s", err, f.Text)
+	}
+	return "", err
 }

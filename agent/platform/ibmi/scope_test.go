@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
@@ -121,7 +122,7 @@ func TestLibraryIsAsked(t *testing.T) {
 	silent, err := transcript.Parse("t", strings.NewReader(">>> QMGR ORDERS ibmi\n"), nil)
 	s.must(err)
 	sent := 0
-	gate := connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": counted{connect.Transcript(silent), &sent}})
+	gate := connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": counted{replay.Dial(silent), &sent}})
 	w, err = gate.Writer(t.Context(), target, Driver{})
 	s.must(err)
 	_, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"))

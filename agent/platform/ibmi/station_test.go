@@ -1,8 +1,11 @@
 package ibmi
 
 import (
+	"crypto/sha256"
 	"encoding/csv"
 	"fmt"
+	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,7 +13,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
@@ -37,7 +42,7 @@ func newStation(t *testing.T, names ...string) *station {
 	at := time.Date(2026, 3, 10, 6, 0, 0, 0, time.UTC)
 	e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "Europe/Berlin", Start: at, NoSync: true})
 	s.must(err)
-	dial, estates := map[string]connect.Dialer{}, connect.NewEstates()
+	dial, estates := map[string]connect.Dialer{}, simconn.NewEstates()
 	for _, name := range names {
 		s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: name, Threshold: 512}, System: "SYS1"}))
 		s.must(e.Manager(name).DefineQueue(t.Context(), "WORK", nil))
@@ -45,7 +50,7 @@ func newStation(t *testing.T, names ...string) *station {
 			s.put(e, name, 20)
 			s.cl(e, name, "CHGJRN JRN(QM"+name+"/AMQAJRN) JRNRCV(*GEN)")
 		}
-		dial[name] = estates.At(s.dir)
+		dial[name] = Dial(estates.Transport(s.dir, name))
 	}
 	s.cl(e, names[0], "CRTLIB LIB(MQVAULT)")
 	s.must(e.Close(t.Context()))
@@ -88,6 +93,19 @@ func (s *station) target(name string) mq.Target {
 	return mq.Target{Name: name, Platform: mq.IBMi, Library: "QM" + name}
 }
 
+// writer opens a target to be changed until the test ends.
+func (s *station) writer(name string) connect.Writer {
+	s.t.Helper()
+	w, err := s.gate.Writer(s.t.Context(), s.target(name), anyScope{})
+	s.must(err)
+	s.t.Cleanup(func() {
+		if err := w.Close(); err != nil {
+			s.t.Error(err)
+		}
+	})
+	return w
+}
+
 // ask asks a target, beside whoever changes it.
 func (s *station) ask(name string, language mq.Language, text string) string {
 	s.t.Helper()
@@ -114,6 +132,52 @@ func (s *station) receivers(name string) string {
 	return strings.Join(all, " ")
 }
 
-func command(name, text string) plugins.Command {
-	return plugins.Command{Language: mq.CL, QueueManager: name, Text: text}
+// files gives the names of a library's save files.
+func (s *station) files(library string) string {
+	s.t.Helper()
+	all, err := filepath.Glob(filepath.Join(s.dir, "systems/SYS1/QSYS.LIB", library+".LIB", "*.SAVF*"))
+	s.must(err)
+	for i := range all {
+		all[i] = filepath.Base(all[i])
+	}
+	return strings.Join(all, " ")
 }
+
+// digest tells one state of the estate's folder from another.
+func (s *station) digest() string {
+	s.t.Helper()
+	sum := sha256.New()
+	s.must(filepath.WalkDir(s.dir, func(path string, d os.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		fmt.Fprintf(sum, "%s %d %x\n", path, len(content), sha256.Sum256(content))
+		return err
+	}))
+	return fmt.Sprintf("%x", sum.Sum(nil))
+}
+
+// rcv names a receiver of a queue manager.
+func rcv(name string, n int) recovery.SegmentID {
+	return recovery.SegmentID{QueueManager: name, Library: "QM" + name, Name: fmt.Sprintf("AMQA%06d", n)}
+}
+
+// keep saves a receiver, reads what was saved and closes it.
+func (s *station) keep(w connect.Writer, id recovery.SegmentID) []byte {
+	s.t.Helper()
+	content, err := w.Save(s.t.Context(), id, vault)
+	s.must(err)
+	bytes, err := io.ReadAll(content)
+	s.must(err)
+	if int64(len(bytes)) != content.Bytes || !content.SaveFile || content.Origin != "MQVAULT/"+saveFileName(id) || content.Log != s.dir {
+		s.t.Fatalf("%d bytes read of %+v", len(bytes), content)
+	}
+	s.must(content.Close())
+	return bytes
+}
+
+// anyScope accepts every command. Scope rules are tested with the drivers.
+type anyScope struct{}
+
+func (anyScope) CheckScope(mq.Target, string, plugins.Command) error { return nil }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/shell"
@@ -18,7 +19,7 @@ import (
 // nothing brings the extent back.
 func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugins.Command, error) {
 	if action.Kind == plugins.KindMarkArchived {
-		c, err := connect.MarkArchivedStatement(action.Segment)
+		c, err := markArchivedCommand(action.Segment)
 		if err != nil {
 			return nil, err
 		}
@@ -78,7 +79,22 @@ func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plu
 		return nil, fmt.Errorf("restoring: %w", err)
 	}
 	if store.Kind == "external" {
-		return nil, fmt.Errorf("restoring extent %s: %w", id, connect.ErrSiteSaves)
+		return nil, fmt.Errorf("restoring extent %s: %w", id, connect.ErrExternalStore)
 	}
 	return nil, nil
+}
+
+// markArchivedCommand gives what tells a queue manager that a copy of an
+// extent is kept. It is for an S file: R names are refused by the queue manager
+// too.
+func markArchivedCommand(id recovery.SegmentID) (plugins.Command, error) {
+	kind, _, err := mq.ParseExtent(id.Name)
+	if err == nil && kind != mq.LogExtent {
+		err = fmt.Errorf("%s is kept by the queue manager for reuse", id.Name)
+	}
+	if err != nil {
+		return plugins.Command{}, fmt.Errorf("there is nothing to report of it: %w", err)
+	}
+	command := mqsc.Command{Verb: "SET", Params: []mqsc.Param{{Keyword: "LOG"}, {Keyword: "ARCHIVED", Values: []string{strings.ToUpper(id.Name)}}}}
+	return plugins.Command{Language: mq.MQSC, QueueManager: id.QueueManager, Text: command.String()}, nil
 }

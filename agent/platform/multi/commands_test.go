@@ -61,7 +61,7 @@ func TestExtentStatementsRefuse(t *testing.T) {
 	for _, test := range []struct {
 		name, kind string
 		want       error
-	}{{"S0000127.LOG", "directory", nil}, {"S0000127.LOG", "external", connect.ErrSiteSaves}} {
+	}{{"S0000127.LOG", "directory", nil}, {"S0000127.LOG", "external", connect.ErrExternalStore}} {
 		id := recovery.SegmentID{QueueManager: "QM.1", Name: test.name}
 		if commands, err := (Driver{}).RestoreCommands(id, connect.Store{Kind: test.kind}); !errors.Is(err, test.want) || len(commands) > 0 {
 			t.Errorf("%v: %v, %v", test, commands, err)

@@ -94,9 +94,9 @@ func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugin
 	var err error
 	switch action.Kind {
 	case plugins.KindDelete:
-		c, err = connect.DeleteDataSet(action.Segment, slices.Contains(action.Items, plugins.ItemMigrated))
+		c, err = deleteDataSet(action.Segment, slices.Contains(action.Items, plugins.ItemMigrated))
 	case plugins.KindArchive:
-		c, err = connect.MigrateDataSet(action.Segment)
+		c, err = migrateDataSet(action.Segment)
 	default:
 		err = fmt.Errorf("%s %s: there is no statement for it on z/OS", action.Kind, action.Object)
 	}

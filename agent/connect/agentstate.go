@@ -1,0 +1,135 @@
+package connect
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// WithAgentState returns a dialer whose readers send queries about stores, holds,
+// notes and earlier runs to state, and all other queries to the target.
+func Hosted(dialer Dialer, state mq.Asker) Dialer { return agentStateDialer{dialer, state} }
+
+// MergeAgentState returns a dialer for a target that reports agent state itself,
+// as a transcript may. Its readers add the holds and notes from state to the
+// target's, so that an old transcript cannot hide a new hold. This is safe
+// because holds and notes can only retain more.
+func Beside(dialer Dialer, state mq.Asker) Dialer { return mergingDialer{dialer, state} }
+
+// HasAgentState reports whether the target's dialer was wrapped by
+// [WithAgentState] or [MergeAgentState].
+func (g Gate) Hosted(target mq.Target) bool {
+	switch g.dialers[target.Name].(type) {
+	case agentStateDialer, mergingDialer:
+		return true
+	}
+	return false
+}
+
+type agentStateDialer struct {
+	Dialer
+	state mq.Asker
+}
+
+func (d agentStateDialer) Reader(ctx context.Context) (Reader, error) {
+	reader, err := d.Dialer.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return agentStateReader{reader, d.state}, nil
+}
+
+type agentStateReader struct {
+	Reader
+	state mq.Asker
+}
+
+func (r agentStateReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language.OfHost() {
+		return r.state.Ask(ctx, q)
+	}
+	return r.Reader.Ask(ctx, q)
+}
+
+type mergingDialer struct {
+	Dialer
+	state mq.Asker
+}
+
+func (d mergingDialer) Reader(ctx context.Context) (Reader, error) {
+	reader, err := d.Dialer.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return mergingReader{reader, d.state}, nil
+}
+
+type mergingReader struct {
+	Reader
+	state mq.Asker
+}
+
+// mergedColumns lists the columns of the responses that are merged; see
+// docs/transcript.md.
+var mergedColumns = map[mq.Language]struct{ required, optional []string }{
+	mq.HoldOn: {[]string{"ID", "UNTIL", "SEGMENT", "REASON"}, []string{"SINCE", "LIBRARY"}},
+	mq.Note:   {[]string{"ID", "AT", "KIND"}, []string{"LIBRARY", "SEGMENT", "POSITION", "TEXT"}},
+}
+
+// Query merges the holds or notes of both sources. It fails if either response
+// is unreadable, because the other alone would be incomplete.
+func (r mergingReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	columns, isMerged := mergedColumns[q.Language]
+	if !isMerged {
+		return r.Reader.Ask(ctx, q)
+	}
+	responses := make([]mq.Answer, 2)
+	for i, querier := range []mq.Asker{r.Reader, r.state} {
+		response, err := querier.Ask(ctx, q)
+		if err != nil && !errors.As(err, new(*mq.NotAnswered)) {
+			return response, err
+		}
+		responses[i] = response
+	}
+	body, err := mergeTables(columns.required, slices.Concat(columns.required, columns.optional), responses)
+	if err != nil {
+		return mq.Answer{}, fmt.Errorf("%s: %w", q, err)
+	}
+	return mq.Answer{Body: body}, nil
+}
+
+// mergeTables combines CSV responses. It drops duplicate rows, which occur when
+// the transcript was recorded from this agent's ledger.
+func mergeTables(required, columns []string, responses []mq.Answer) ([]byte, error) {
+	lines := [][]string{columns}
+	for _, response := range responses {
+		if len(bytes.TrimSpace(response.Body)) == 0 {
+			continue
+		}
+		table, err := mq.ReadTable(response.Body)
+		if err != nil {
+			return nil, err
+		}
+		if missing := table.Missing(required...); len(missing) > 0 {
+			return nil, fmt.Errorf("missing columns: %s", strings.Join(missing, ", "))
+		}
+		for _, row := range table.Rows() {
+			line := make([]string, len(columns))
+			for i, column := range columns {
+				line[i] = row.Text(column)
+			}
+			if !slices.ContainsFunc(lines, func(other []string) bool { return slices.Equal(other, line) }) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	var body bytes.Buffer
+	err := csv.NewWriter(&body).WriteAll(lines)
+	return body.Bytes(), err
+}

@@ -1,0 +1,113 @@
+// Package connect defines how the agent reaches a target.
+//
+// There are three layers. A transport (a subpackage) carries commands and files
+// to a system: see [CLTransport], [SubmitTransport] and [HostTransport]. A
+// platform driver (agent/platform) builds a [Dialer] on a transport and decides
+// which commands to send. The [Gate] wraps the dialers of a run, and opens a
+// [Writer] only in apply mode.
+package connect
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Dialer opens connections to one target.
+type Dialer interface {
+	Reader(context.Context) (Reader, error)
+	// Writer returns an error that wraps ErrReadOnly if the connection cannot
+	// change the target.
+	Writer(context.Context) (Writer, error)
+}
+
+// Reader sends read-only queries to one target.
+type Reader interface {
+	mq.Asker
+	io.Closer
+}
+
+// Writer changes a target. Obtain it from [Gate.Writer]. It is safe for
+// concurrent use; calls run one at a time.
+//
+// Methods that return a state report the outcome of the command: Done (the
+// system confirmed it), Failed (the system rejected it, or it was not sent) or
+// Unknown (a timeout or a broken connection). For Failed and Unknown the error
+// gives the reason. The response holds the system's output.
+type Writer interface {
+	// Do sends one command that changes the target. It returns *mq.Refused for
+	// a command outside the target's [Scope] and for any other class of command,
+	// in particular one that releases segments: use Remove for that.
+	Do(context.Context, plugins.Command) (mq.Answer, plugins.State, error)
+	// Remove deletes one segment. The caller must have consulted the deletion
+	// guard, and must call Force before it records the deletion as done.
+	Remove(context.Context, Removal) (mq.Answer, plugins.State, error)
+	// Migrate has the system's storage manager move a segment off primary
+	// storage. The caller must have consulted the deletion guard.
+	Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error)
+	// MarkArchived tells the queue manager that it may delete or reuse a segment
+	// (SET LOG ARCHIVED). The copy must already be durable, and the caller must
+	// have consulted the deletion guard.
+	MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error)
+	// Force makes earlier calls of Remove durable. Until then a power failure
+	// can undo the most recent ones.
+	Force(context.Context) error
+	// Save opens a segment for copying. Closing the content deletes any
+	// temporary object that Save created (on IBM i, the save file).
+	Save(ctx context.Context, id recovery.SegmentID, store Store) (Content, error)
+	// Discard deletes the temporary object of an interrupted Save or Restore.
+	// It succeeds if there is none. Save and Restore do this themselves if needed.
+	Discard(ctx context.Context, id recovery.SegmentID, store Store) error
+	// Restore recreates a segment in its original location from a copy.
+	Restore(ctx context.Context, copied recovery.Copy, store Store, content io.Reader) (mq.Answer, error)
+	io.Closer
+}
+
+// Removal identifies a segment to delete.
+type Removal struct {
+	Segment recovery.SegmentID
+	// Fingerprint is the segment's fingerprint when it was found eligible. If the
+	// system does not protect the segment itself, the writer compares it again.
+	Fingerprint string
+	Unsaved     bool // delete the segment although it was never saved
+	Migrated    bool // z/OS: DFSMShsm has migrated it
+}
+
+// Content is a segment that is open for reading.
+type Content struct {
+	io.ReadCloser
+	Bytes       int64  // length of the content
+	SaveFile    bool   // the content is an IBM i save file that holds the segment
+	Origin      string // for display: a path, or LIBRARY/NAME of the save file
+	Log         string // a local path on the log's file system; empty if the log is remote
+	Fingerprint string // in the format of the segment's fingerprint; empty if unknown
+}
+
+// Store describes a store as far as save and restore commands depend on it.
+type Store struct {
+	Kind string // directory, savf, external or command; empty if none is configured
+	Disk bool   // the store may be on the log's file system
+	// Library is the IBM i library for the save files through which receivers
+	// are copied. Queue managers may share it.
+	Library string
+}
+
+// Clock is the time of a simulated target, which passes only when it is advanced.
+type Clock interface {
+	Now() time.Time
+	Advance(context.Context, time.Duration) error
+}
+
+// WithUser returns a dialer that acts as the given user profile on a simulated
+// IBM i system. Other dialers are returned unchanged: their user is the one who
+// signed on.
+func As(d Dialer, user string) Dialer {
+	if d, ok := d.(interface{ WithUser(string) Dialer }); ok {
+		return d.WithUser(user)
+	}
+	return d
+}

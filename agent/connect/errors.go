@@ -1,0 +1,102 @@
+package connect
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Errors of the gate and of connections.
+var (
+	// ErrDryRun means that a writer was requested outside apply mode.
+	ErrDryRun = errors.New("this is a dry run: nothing can be changed")
+	// ErrReadOnly means that a connection, such as a transcript, has no writer.
+	ErrReadOnly = errors.New("the connection is read-only")
+	// ErrOtherTarget means that a segment's queue manager is not part of the target.
+	ErrOtherTarget = errors.New("it belongs to another target")
+	// ErrNotSent means that a command did not reach the system, for example
+	// because the context had ended or the writer was closed.
+	ErrNotSent = errors.New("not sent")
+)
+
+// Errors of saving and restoring segments.
+var (
+	// ErrNoLibrary means that a store for IBM i has no library for save files.
+	ErrNoLibrary = errors.New(`receivers can be copied only through a save file; set "library" in the store block`)
+	// ErrExternalStore means that mqhk does not copy to or from the store.
+	ErrExternalStore = errors.New("the store is external: save and restore with the site's own backup tools")
+	// ErrNoStores is returned for store operations on a z/OS target.
+	ErrNoStores = errors.New("stores do not hold z/OS archive logs; DFSMShsm migrates and recalls them")
+	// ErrExists means that the segment to restore already exists.
+	ErrExists = errors.New("a segment with that name already exists")
+	// ErrNotLocal means that another host may be writing the log.
+	ErrNotHere = errors.New("the queue manager is neither running nor ended on this host")
+)
+
+// Errors of a [Dir].
+var (
+	// ErrFileChanged means that a file does not match its fingerprint, or
+	// changed while it was read.
+	ErrFileChanged = errors.New("the file has changed")
+	// ErrNotLogDir means that a directory is not, or is no longer, a queue
+	// manager's log directory.
+	ErrNotLogDir = errors.New("cannot verify that the directory holds the queue manager's log")
+	// ErrUnsupportedOS means that the operating system does not report the link
+	// count or owner of a file, which mqhk checks before changing it.
+	ErrUnsupportedOS = errors.New("mqhk cannot change files on " + runtime.GOOS + "; run the plan's commands yourself (--format script)")
+)
+
+// MessageError means that the system rejected a request.
+type MessageError struct {
+	ID   string // message ID, such as CPF7022
+	Text string // may be translated, so do not match on it
+	What string // the command, or the read or write, that was rejected
+}
+
+func (e *MessageError) Error() string { return fmt.Sprintf("%s: %s: %s", e.What, e.ID, e.Text) }
+
+// TimeoutError means that a command did not complete in time.
+type Timeout struct {
+	Command plugins.Command
+	After   time.Duration
+	Ended   bool  // its job was ended, so the command cannot complete later
+	Err     error // the cause, such as an unanswered CPA7025
+}
+
+func (e *Timeout) Error() string {
+	text := fmt.Sprintf("%s timed out after %s", e.Command.Text, e.After)
+	if e.Err != nil {
+		text += ": " + e.Err.Error()
+	}
+	if e.Ended {
+		text += "; its job was ended"
+	}
+	return text
+}
+
+func (e *Timeout) Unwrap() error { return e.Err }
+
+// Outcome returns the state of a command given the error from sending it. Unless
+// the command was rejected or not sent, it may have been executed.
+func Outcome(err error) plugins.State {
+	switch {
+	case err == nil:
+		return plugins.Done
+	case errors.As(err, new(*Timeout)):
+		return plugins.Unknown // although it may wrap the inquiry message
+	case errors.Is(err, ErrNotSent), errors.As(err, new(*MessageError)):
+		return plugins.Failed
+	default:
+		return plugins.Unknown
+	}
+}
+
+// Refuse returns the results of [Writer.Do] for a command that must not be sent.
+func Refuse(c plugins.Command, reason string) (mq.Answer, plugins.State, error) {
+	q := mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}
+	return mq.Answer{}, plugins.Failed, &mq.Refused{Question: q, Why: reason}
+}

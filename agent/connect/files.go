@@ -1,0 +1,105 @@
+package connect
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// FileSystem accesses the files of a [Host].
+type FileSystem interface {
+	// ReadFile returns the content of a regular file of at most [MaxOutput] bytes.
+	ReadFile(ctx context.Context, path string) ([]byte, error)
+	// List returns a LOGDIR response; see [DirEntry.AppendLine].
+	List(ctx context.Context, path string) ([]byte, error)
+	// Space returns a SPACE response for the file system of path; see [FormatSpace].
+	Space(ctx context.Context, path string) ([]byte, error)
+	// OpenDir opens a log directory for changes.
+	OpenDir(ctx context.Context, path string) (Dir, error)
+}
+
+// Dir is an open log directory. It verifies the identity of files; the caller
+// decides whether they may be deleted.
+type Dir interface {
+	// Verify returns [ErrNotLogDir] unless the path still leads to this directory
+	// and a file named marker exists in it or in its parent.
+	Verify(ctx context.Context, marker string) error
+	// Names returns the names of all entries.
+	Names(ctx context.Context) ([]string, error)
+	// Remove unlinks a regular file. It returns [ErrFileChanged] if the file does
+	// not match the [FileFingerprint] or has other hard links.
+	Remove(ctx context.Context, name, fingerprint string) error
+	// Sync makes earlier removals durable.
+	Sync(ctx context.Context) error
+	// Open opens a file for copying. Reading fails if the file changes meanwhile.
+	Open(ctx context.Context, name string) (Content, error)
+	// Restore creates a file with the owner and mode of the file named sibling,
+	// which must have the same size. It returns [ErrExists] if name exists.
+	Restore(ctx context.Context, name, sibling string, size int64, content io.Reader) error
+	// Discard deletes the temporary file of an interrupted Restore, if any.
+	Discard(ctx context.Context, name string) error
+	io.Closer
+}
+
+// TempName returns the name that a file has while it is being restored. MQ does
+// not mistake it for an extent.
+func TempName(name string) string { return ".mqhk-restore-" + name }
+
+// FileFingerprint identifies a version of a file, in the format that an
+// observation uses for segments that are files.
+func FileFingerprint(size int64, modified time.Time) string {
+	return fmt.Sprintf("bytes=%d modified=%s", size, modified.UTC().Format(time.RFC3339Nano))
+}
+
+// DirEntry is one entry of a directory listing.
+type DirEntry struct {
+	Name     string
+	Size     int64
+	Modified time.Time
+	Owner    string // user:group; empty if unknown
+	Mode     string // as ls prints it; empty if unknown
+}
+
+// AppendLine appends the entry as a line of a LOGDIR response: name, size and
+// modification time, then owner and mode if both are known.
+func (e DirEntry) AppendLine(out []byte) []byte {
+	if IsPlainName(e.Name) {
+		out = append(out, e.Name...)
+	} else {
+		out = strconv.AppendQuote(out, e.Name)
+	}
+	out = strconv.AppendInt(append(out, ' '), e.Size, 10)
+	out = e.Modified.UTC().AppendFormat(append(out, ' '), time.RFC3339Nano)
+	if e.Owner != "" && e.Mode != "" {
+		out = append(append(append(append(out, ' '), e.Owner...), ' '), e.Mode...)
+	}
+	return append(out, '\n')
+}
+
+// IsPlainName reports whether a name can appear unquoted in a LOGDIR response.
+func IsPlainName(name string) bool {
+	return name != "" && !strings.ContainsFunc(name, func(c rune) bool {
+		return c <= ' ' || c > '~' || c == '"' || c == '\\' || c == '#'
+	}) && !strings.HasPrefix(name, ">>>")
+}
+
+// FormatSpace returns a SPACE response. size and free are in bytes.
+func FormatSpace(size, free uint64) []byte { return fmt.Appendf(nil, "size %d\nfree %d\n", size, free) }
+
+// ContextReader returns a reader that fails once ctx has ended.
+func ContextReader(ctx context.Context, r io.Reader) io.Reader { return contextReader{ctx, r} }
+
+type contextReader struct {
+	ctx    context.Context
+	source io.Reader
+}
+
+func (r contextReader) Read(b []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return r.source.Read(b)
+}

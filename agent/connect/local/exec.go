@@ -1,0 +1,160 @@
+package local
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"os/exec"
+	"sync/atomic"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/internal/procgroup"
+)
+
+const (
+	// Exit codes of timeout(1), which limits commands in a container.
+	exitTimedOut = 124
+	exitKilled   = 137
+
+	// killDelay is the time between SIGTERM and SIGKILL.
+	killDelay = 2 * time.Second
+)
+
+var errPipeOpen = errors.New("output may be incomplete: a child process still holds the pipe open")
+
+// startError means that a command could not be started. It matches
+// [connect.ErrNotSent].
+type startError struct{ err error }
+
+func (e *startError) Error() string   { return e.err.Error() }
+func (e *startError) Unwrap() []error { return []error{e.err, connect.ErrNotSent} }
+
+// Run implements [connect.Executor]. When ctx ends, the command's process group is
+// terminated, and killed shortly afterwards.
+func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	cmd, err := t.command(ctx, argv)
+	if err != nil {
+		return connect.ExecResult{}, err
+	}
+	stdout := &limitedBuffer{limit: connect.MaxOutput, onFull: func() { cancel(connect.ErrOutputTooLong) }}
+	stderr := &limitedBuffer{limit: connect.MaxStderr}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, stdout, stderr
+	err = cmd.Run()
+	result := connect.ExecResult{Stdout: stdout.buf.Bytes(), Stderr: stderr.buf.Bytes(), ExitCode: cmd.ProcessState.ExitCode()}
+	if ctx.Err() != nil || errors.Is(err, exec.ErrWaitDelay) {
+		procgroup.Kill(cmd)
+	}
+	var exit *exec.ExitError
+	switch {
+	case ctx.Err() != nil:
+		return result, context.Cause(ctx)
+	case stdout.isFull.Load():
+		return result, connect.ErrOutputTooLong
+	case cmd.ProcessState == nil:
+		return result, &startError{err}
+	case errors.Is(err, exec.ErrWaitDelay):
+		return result, errPipeOpen
+	case !t.IsLocal() && (result.ExitCode == exitTimedOut || result.ExitCode == exitKilled):
+		return result, context.DeadlineExceeded
+	case err == nil, errors.As(err, &exit) && exit.Exited():
+		return result, nil
+	default: // killed by a signal, or its output could not be read
+		return result, err
+	}
+}
+
+func (t *Transport) command(ctx context.Context, argv []string) (*exec.Cmd, error) {
+	argv = t.commandLine(ctx, argv)
+	path, err := lookPath(argv[0])
+	if err != nil {
+		return nil, &startError{err}
+	}
+	cmd := exec.CommandContext(ctx, path, argv[1:]...) //nolint:gosec // allow-listed commands, run without a shell
+	cmd.Env = t.environment()
+	cmd.WaitDelay = killDelay
+	procgroup.Asked(cmd)
+	return cmd, nil
+}
+
+// limitedBuffer keeps the first limit bytes written to it and discards the rest.
+type limitedBuffer struct {
+	buf    bytes.Buffer
+	limit  int
+	onFull func()      // optional; called once
+	isFull atomic.Bool // set only if onFull is
+}
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	b.buf.Write(p[:min(len(p), b.limit-b.buf.Len())])
+	if b.onFull != nil && b.buf.Len() == b.limit && !b.isFull.Swap(true) {
+		b.onFull()
+	}
+	return len(p), nil
+}
+
+// Start implements [shellfs.Shell].
+func (t *Transport) Start(ctx context.Context, argv []string) (io.ReadCloser, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	cmd, err := t.command(ctx, argv)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	s := &stream{stderr: &limitedBuffer{limit: connect.MaxStderr}, cmd: cmd, cancel: cancel}
+	cmd.Stderr = s.stderr
+	s.stdout, err = cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		cancel()
+		return nil, &startError{err}
+	}
+	return s, nil
+}
+
+// stream is the standard output of a running command.
+type stream struct {
+	stdout io.Reader
+	stderr *limitedBuffer
+	cmd    *exec.Cmd
+	cancel context.CancelFunc
+	err    error // sticky; nil while the command may be running
+}
+
+// Read returns io.EOF only if the command succeeded.
+func (s *stream) Read(b []byte) (int, error) {
+	if s.err != nil {
+		return 0, s.err
+	}
+	n, err := s.stdout.Read(b)
+	if err != nil {
+		s.err = cmp.Or(s.wait(), err)
+	}
+	return n, s.err
+}
+
+func (s *stream) wait() error {
+	err := s.cmd.Wait()
+	var exit *exec.ExitError
+	if errors.As(err, &exit) && exit.Exited() {
+		return connect.NewExitError(connect.ExecResult{Stderr: s.stderr.buf.Bytes(), ExitCode: exit.ExitCode()})
+	}
+	return err
+}
+
+// Close stops the command if its output was not read to the end.
+func (s *stream) Close() error {
+	s.cancel()
+	if s.err == nil {
+		s.err = errors.New("the output of the command was closed")
+		_ = s.cmd.Wait() // reports the cancellation above
+		procgroup.Kill(s.cmd)
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+// Package local is the transport to this machine, or to a container on it through
+// a command prefix such as "docker exec -i NAME".
+//
+// Each command runs without a shell, in its own process group and with a minimal
+// environment. Files on this machine are accessed directly; files in a container
+// are accessed through package shellfs. A container also needs env and timeout
+// from GNU coreutils.
+package local
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/shellfs"
+)
+
+// Settings configure the transport. The zero value reaches this machine.
+type Settings struct {
+	// Prefix is prepended to every command, to run it in a container.
+	Prefix []string
+	// Bin is the directory of the MQ commands. If it is empty they are searched
+	// in PATH and, outside a container, in the default installation directory.
+	Bin string
+	// Timeout limits one query. The default is [connect.DefaultTimeout].
+	Timeout time.Duration
+	// DataRoot is the directory of mqs.ini. The default is /var/mqm.
+	DataRoot string
+}
+
+// Transport implements [connect.HostTransport].
+type Transport struct{ settings Settings }
+
+// New returns a transport. It runs and opens nothing.
+func New(s Settings) *Transport {
+	s.Timeout = cmp.Or(s.Timeout, connect.DefaultTimeout)
+	return &Transport{s}
+}
+
+// IsLocal reports whether commands run on this machine rather than in a container.
+func (t *Transport) IsLocal() bool { return len(t.settings.Prefix) == 0 }
+
+// OpenHost returns the host. It never fails and holds no resources.
+func (t *Transport) OpenHost(context.Context, connect.Mode) (connect.Host, error) {
+	return connect.Host{
+		Exec: t, Files: t.files(), DataRoot: t.settings.DataRoot, Timeout: t.settings.Timeout,
+		Now: time.Now, Close: func() error { return nil },
+	}, nil
+}
+
+func (t *Transport) files() connect.FileSystem {
+	if t.IsLocal() {
+		return FS{}
+	}
+	return shellfs.New(t)
+}
+
+// inheritedEnv lists the variables that a command inherits. It omits those that
+// could redirect it to another queue manager: MQSERVER, MQCHLLIB, MQCCDTURL and
+// MQ_CONNECT_TYPE.
+var inheritedEnv = []string{
+	"PATH", "HOME", "USER", "LOGNAME", "TZ", "TMPDIR", "LD_LIBRARY_PATH", "LIBPATH",
+	"MQ_INSTALLATION_PATH", "MQ_INSTALLATION_NAME", "MQ_DATA_PATH", "MQ_JRE_PATH", "MQ_JAVA_LIB_PATH",
+	"SystemRoot", "SystemDrive", "ComSpec", "PATHEXT", "ProgramData", "ProgramFiles", "TEMP", "TMP",
+}
+
+// containerEnv lists the additional variables that container tools need.
+var containerEnv = []string{"DOCKER_HOST", "DOCKER_CONFIG", "DOCKER_CONTEXT", "DOCKER_CERT_PATH", "DOCKER_TLS_VERIFY", "CONTAINER_HOST", "CONTAINERS_CONF", "XDG_RUNTIME_DIR", "KUBECONFIG"}
+
+// cLocaleEnv makes commands print English.
+var cLocaleEnv = []string{"LC_ALL=C", "LANG=C", "LANGUAGE=C"}
+
+func (t *Transport) environment() []string {
+	names := inheritedEnv
+	if !t.IsLocal() {
+		names = slices.Concat(inheritedEnv, containerEnv)
+	}
+	var env []string
+	for _, name := range names {
+		if value, ok := os.LookupEnv(name); ok {
+			env = append(env, name+"="+value)
+		}
+	}
+	return append(env, cLocaleEnv...)
+}
+
+// commandLine applies the Bin and Prefix settings to argv. A signal to docker exec
+// does not reach the command in the container, so that command gets its own
+// timeout, which expires shortly before the context's.
+func (t *Transport) commandLine(ctx context.Context, argv []string) []string {
+	argv = slices.Concat([]string{t.programPath(argv[0])}, argv[1:])
+	if t.IsLocal() {
+		return argv
+	}
+	timeout := t.settings.Timeout
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = time.Until(deadline)
+	}
+	timeout -= min(time.Second, timeout/10)
+	seconds := strconv.FormatFloat(max(timeout.Seconds(), 0.001), 'f', 3, 64)
+	killAfter := strconv.FormatFloat(killDelay.Seconds(), 'f', -1, 64)
+	return slices.Concat(t.settings.Prefix, []string{"timeout", "-k", killAfter, seconds, "env"}, cLocaleEnv, argv)
+}
+
+func (t *Transport) programPath(name string) string {
+	switch {
+	case t.settings.Bin == "" || !isMQCommand(name):
+		return name
+	case t.IsLocal():
+		return filepath.Join(t.settings.Bin, name)
+	default:
+		return path.Join(t.settings.Bin, name)
+	}
+}
+
+func isMQCommand(name string) bool {
+	return strings.HasPrefix(name, "dspmq") || name == "runmqsc" || name == "rcdmqimg"
+}
+
+// defaultBin holds the installation directories that differ from /opt/mqm/bin.
+var defaultBin = map[string]string{"aix": "/usr/mqm/bin", "windows": `C:\Program Files\IBM\MQ\bin64`}
+
+// lookPath is like [exec.LookPath], but also finds MQ commands in the default
+// installation directory.
+func lookPath(name string) (string, error) {
+	found, err := exec.LookPath(name)
+	if err == nil {
+		return filepath.Abs(found)
+	}
+	if isMQCommand(name) && errors.Is(err, exec.ErrNotFound) {
+		dir := cmp.Or(defaultBin[runtime.GOOS], "/opt/mqm/bin")
+		if found, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
+			return found, nil
+		}
+	}
+	return "", fmt.Errorf("cannot run %s: %w", name, err)
+}

@@ -1,0 +1,42 @@
+package replay
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/transcript"
+)
+
+func TestFresh(t *testing.T) {
+	for name, test := range map[string]struct {
+		written time.Time
+		want    error
+	}{
+		"of this night": {time.Now().Add(-time.Hour), nil},
+		"of last week":  {time.Now().AddDate(0, 0, -7), ErrStale},
+		"of no time":    {time.Time{}, ErrStale},
+	} {
+		dialer := WithMaxAge(Dial(new(transcript.Transcript)), test.written, 26*time.Hour)
+		if _, err := dialer.Reader(t.Context()); !errors.Is(err, test.want) {
+			t.Errorf("%s: %v, want %v", name, err, test.want)
+		}
+	}
+}
+
+func TestTranscriptHasNoWriter(t *testing.T) {
+	script, err := transcript.Parse("t", strings.NewReader(">>> QMGR QM1 ibmi\n"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	gate := connect.New(connect.Apply, map[string]connect.Dialer{"QM1": Dial(script)})
+	if _, err := gate.Writer(t.Context(), mq.Target{Name: "QM1"}, nil); !errors.Is(err, connect.ErrReadOnly) {
+		t.Errorf("error %v, want ErrReadOnly", err)
+	}
+	if _, err := gate.Reader(t.Context(), mq.Target{Name: "QM2"}); err == nil || !strings.Contains(err.Error(), "QM2") {
+		t.Errorf("error %v, want one that names QM2", err)
+	}
+}

@@ -1,0 +1,150 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	machine "github.com/mqhk/mqhk/core/sim/ibmi"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// MaxReplyWait limits the simulated time that a job waits for the reply to an
+// inquiry message. No operator ever replies in the simulator.
+const MaxReplyWait = 10 * time.Minute
+
+// OpenCLJob opens the estate for writing.
+func (t Transport) OpenCLJob(ctx context.Context) (connect.CLJob, error) {
+	s, err := t.shared.openWrite(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &clJob{session: s, user: t.user}, nil
+}
+
+// clJob is a job on the IBM i systems of an estate.
+type clJob struct {
+	*session
+	user string
+	job  *os400.Job // nil until the next command starts one; guarded by busy
+}
+
+// begin locks the estate and starts a job if there is none.
+func (j *clJob) begin(ctx context.Context) error {
+	if err := j.lock(ctx); err != nil {
+		return err
+	}
+	if j.job == nil {
+		j.job = j.estate.JobOf(j.user)
+	}
+	return nil
+}
+
+func (j *clJob) Run(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+	return j.run(ctx, c, j.estate.CL)
+}
+
+func (j *clJob) RunUnforced(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+	return j.run(ctx, c, j.estate.CLLater)
+}
+
+func (j *clJob) Force(ctx context.Context) error {
+	if err := j.begin(ctx); err != nil {
+		return err
+	}
+	defer j.unlock()
+	return j.estate.Force()
+}
+
+func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context.Context, string, *os400.Job, string) (machine.Result, error)) (mq.Answer, error) {
+	if err := j.begin(ctx); err != nil {
+		return mq.Answer{}, fmt.Errorf("%s: %w", c.Text, err)
+	}
+	defer j.unlock()
+	result, err := execute(ctx, c.QueueManager, j.job, c.Text)
+	response := mq.Answer{Body: []byte(result.String()), At: j.estate.Now()}
+	var waiting *os400.Waiting
+	var escape *os400.Error
+	switch {
+	case err == nil:
+		return response, nil
+	case errors.As(err, &waiting):
+		return response, j.timeOut(ctx, c, waiting)
+	case errors.As(err, &escape):
+		response.Body = fmt.Appendf(response.Body, "%s: %s\n", escape.ID, escape.Text)
+	}
+	return response, transportError(c.Text, err)
+}
+
+// transportError converts a simulator error as [connect.Transport] requires.
+func transportError(request string, err error) error {
+	var escape *os400.Error
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, sim.ErrNoManager):
+		return fmt.Errorf("%s: %w: %w", request, connect.ErrNotSent, err)
+	case errors.As(err, &escape):
+		return &connect.MessageError{ID: escape.ID, Text: escape.Text, What: request}
+	default:
+		return fmt.Errorf("%s: %w", request, err)
+	}
+}
+
+// timeOut advances the simulated clock to the deadline and then ends a job that
+// is waiting for a reply, as an operator would end a job in MSGW.
+func (j *clJob) timeOut(ctx context.Context, c plugins.Command, w *os400.Waiting) error {
+	wait := MaxReplyWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, max(0, time.Until(deadline)))
+	}
+	ctx = context.WithoutCancel(ctx)
+	_, advanceErr := j.estate.Advance(ctx, wait, nil)
+	_, endErr := j.estate.CL(ctx, c.QueueManager, j.estate.Job(), "ENDJOB JOB("+w.Job.Name+") OPTION(*IMMED)")
+	if endErr != nil {
+		endErr = fmt.Errorf("ending job %s: %w", w.Job.Name, endErr)
+	}
+	j.job = nil
+	inquiry := &connect.MessageError{ID: w.Message, Text: w.Error(), What: c.Text}
+	return &connect.Timeout{Command: c, After: wait, Ended: endErr == nil, Err: errors.Join(inquiry, advanceErr, endErr)}
+}
+
+func (j *clJob) ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error) {
+	if err := j.begin(ctx); err != nil {
+		return nil, 0, err
+	}
+	defer j.unlock()
+	content, size, err := j.estate.Fetch(queueManager, file.Library, file.Name)
+	return content, size, transportError("reading "+file.String(), err)
+}
+
+func (j *clJob) WriteSaveFile(ctx context.Context, queueManager string, file cl.Qualified, content io.Reader) error {
+	if err := j.begin(ctx); err != nil {
+		return err
+	}
+	defer j.unlock()
+	return transportError("writing "+file.String(), j.estate.Send(ctx, queueManager, file.Library, file.Name, content))
+}
+
+// AssociateReceivers uses JRNRCV(*ASSOC), which exists only in the simulator and
+// replaces the WRKJRN screen.
+func (j *clJob) AssociateReceivers(ctx context.Context, queueManager string) error {
+	if err := j.begin(ctx); err != nil {
+		return err
+	}
+	manager := j.estate.Manager(queueManager)
+	j.unlock()
+	if manager == nil {
+		return fmt.Errorf("associating receivers: %w: %q", sim.ErrNoManager, queueManager)
+	}
+	text := "CHGJRN JRN(" + manager.Journal().String() + ") JRNRCV(*ASSOC)"
+	_, err := j.Run(ctx, plugins.Command{Language: mq.CL, QueueManager: queueManager, Text: text})
+	return err
+}

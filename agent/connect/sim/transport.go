@@ -1,0 +1,114 @@
+// Package sim is the transport to the systems of a simulated estate.
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Transport reaches one queue manager or queue-sharing group in an estate.
+type Transport struct {
+	shared *sharedEstate
+	target string
+	user   string // IBM i user profile; empty for QMQM, which has all authorities
+}
+
+var (
+	_ connect.CLTransport     = Transport{}
+	_ connect.SubmitTransport = Transport{}
+	_ connect.HostTransport   = Transport{}
+)
+
+// Transport returns the transport to the named target of the estate in dir. It
+// opens nothing.
+func (e *Estates) Transport(dir, target string) Transport {
+	return Transport{shared: e.shared(dir), target: target}
+}
+
+// WithUser returns a transport that acts with the authorities of a user profile.
+func (t Transport) WithUser(profile string) connect.CLTransport {
+	t.user = profile
+	return t
+}
+
+// LocalDir returns the directory of the estate, which holds all its logs.
+func (t Transport) LocalDir() string { return t.shared.dir }
+
+// Reader opens the estate for queries.
+func (t Transport) Reader(ctx context.Context) (connect.Reader, error) {
+	s, err := t.shared.openRead(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return reader{s, t.user}, nil
+}
+
+type reader struct {
+	*session
+	user string
+}
+
+// Query queries the simulated system. Queries about agent state get an empty
+// response; see [connect.WithAgentState].
+func (r reader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if !q.Language.OfHost() {
+		return r.estate.AskAs(ctx, r.user, q)
+	}
+	if err := r.busy.Acquire(ctx, 1); err != nil {
+		return mq.Answer{}, err
+	}
+	defer r.unlock()
+	return mq.Answer{At: r.estate.Now()}, nil
+}
+
+// OpenSubmitter opens the estate for writing. The result is also a [connect.Clock].
+func (t Transport) OpenSubmitter(ctx context.Context) (connect.Submitter, error) {
+	s, err := t.shared.openWrite(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return submitter{s}, nil
+}
+
+type submitter struct{ *session }
+
+func (s submitter) Submit(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+	if err := s.lock(ctx); err != nil {
+		return mq.Answer{}, fmt.Errorf("%s: %w", c.Text, err)
+	}
+	defer s.unlock()
+	response, err := s.estate.Submit(ctx, mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text})
+	switch {
+	case errors.Is(err, sim.ErrNoManager), errors.As(err, new(*mq.NotAnswered)), errors.Is(err, engine.ErrStopped):
+		return response, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
+	case err != nil:
+		return response, fmt.Errorf("%s: %w", c.Text, err)
+	}
+	return response, nil
+}
+
+// Now returns the simulated time.
+func (s submitter) Now() time.Time {
+	s.lockAlways()
+	defer s.unlock()
+	return s.estate.Now()
+}
+
+// Advance lets simulated time pass on every system of the estate. It advances by at
+// least a minute, the interval at which the simulator completes background work.
+func (s submitter) Advance(ctx context.Context, d time.Duration) error {
+	if err := s.lock(ctx); err != nil {
+		return err
+	}
+	defer s.unlock()
+	_, err := s.estate.Advance(context.WithoutCancel(ctx), max(d, time.Minute), nil)
+	return err
+}

@@ -1,3 +1,0 @@
-package connect
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

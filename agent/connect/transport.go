@@ -1,0 +1,163 @@
+package connect
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Transport carries commands to a system. It implements one or more of
+// [CLTransport], [SubmitTransport] and [HostTransport].
+//
+// A transport never retries a command that changes something. Its errors
+// distinguish three cases: [ErrNotSent], rejected ([*MessageError] or a nonzero
+// exit code), and any other error, after which the outcome is unknown.
+type Transport any
+
+// QueryTransport is a transport that answers queries itself.
+type QueryTransport interface {
+	Reader(context.Context) (Reader, error)
+	// LocalDir returns a local path on the file system that holds the logs, or ""
+	// if they are on another machine.
+	LocalDir() string
+}
+
+// CLTransport runs CL commands.
+type CLTransport interface {
+	QueryTransport
+	OpenCLJob(context.Context) (CLJob, error)
+	// WithUser returns a transport that acts as the given user profile. A
+	// transport that cannot switch profiles returns itself.
+	WithUser(profile string) CLTransport
+}
+
+// CLJob is one job on a system, which several queue managers may share. Its
+// methods must not be called concurrently.
+type CLJob interface {
+	// Run runs one command and returns its messages. If the job waits for a
+	// reply, or outlasts the context, Run ends the job and returns a
+	// [*TimeoutError]. The next command then starts a new job.
+	Run(ctx context.Context, c plugins.Command) (mq.Answer, error)
+	// RunUnforced is like Run, but the effect need not be durable until Force returns.
+	RunUnforced(ctx context.Context, c plugins.Command) (mq.Answer, error)
+	Force(ctx context.Context) error
+	// ReadSaveFile returns the content of a save file and its exact length.
+	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
+	// WriteSaveFile replaces the content of an existing save file.
+	WriteSaveFile(ctx context.Context, queueManager string, file cl.Qualified, content io.Reader) error
+	// AssociateReceivers adds restored receivers, if any, to the chain of the
+	// queue manager's journal: option 9 of WRKJRN, or
+	// QSYS2.ASSOCIATE_JOURNAL_RECEIVER.
+	AssociateReceivers(ctx context.Context, queueManager string) error
+	io.Closer
+}
+
+// SubmitTransport submits MQSC, IDCAMS and TSO commands.
+type SubmitTransport interface {
+	QueryTransport
+	OpenSubmitter(context.Context) (Submitter, error)
+}
+
+// Submitter sends commands one at a time. A simulated one is also a [Clock].
+type Submitter interface {
+	// Submit returns the reply without interpreting it, even if the command was
+	// rejected.
+	Submit(context.Context, plugins.Command) (mq.Answer, error)
+	io.Closer
+}
+
+// HostTransport runs programs and accesses files on a queue manager's host.
+type HostTransport interface {
+	// OpenHost opens the host. Unless mode is Apply, the transport may refuse
+	// commands that change anything.
+	OpenHost(ctx context.Context, mode Mode) (Host, error)
+	// IsLocal reports whether the host's paths are valid on this machine.
+	IsLocal() bool
+}
+
+// Host is an open session with a queue manager's host.
+type Host struct {
+	Exec     Executor
+	Files    FileSystem
+	DataRoot string        // the directory of mqs.ini; empty for the default
+	Timeout  time.Duration // for one query; zero for [DefaultTimeout]
+	Now      func() time.Time
+	Close    func() error
+}
+
+const (
+	// DefaultTimeout limits a query on a [Host] that sets no timeout.
+	DefaultTimeout = time.Minute
+	// MaxOutput limits the standard output of a program and the size of a file
+	// that is read into memory, in bytes.
+	MaxOutput = 64 << 20
+	// MaxStderr is the number of bytes of standard error that are kept.
+	MaxStderr = 64 << 10
+)
+
+// ErrOutputTooLong means that a program printed more than [MaxOutput] bytes.
+var ErrOutputTooLong = fmt.Errorf("the command printed more than %d MiB", MaxOutput>>20)
+
+// Executor runs programs. It is safe for concurrent use.
+type Executor interface {
+	// Run runs a program, without a shell, and waits for it. stdin may be nil. A
+	// nonzero exit code is not an error; incomplete output is. The error wraps
+	// [ErrNotSent] if the program was not started.
+	Run(ctx context.Context, argv []string, stdin io.Reader) (ExecResult, error)
+}
+
+// ExecResult is the result of a program that exited normally.
+type ExecResult struct {
+	Stdout   []byte
+	Stderr   []byte
+	ExitCode int
+}
+
+// CombinedOutput returns standard output followed by standard error.
+func (r ExecResult) CombinedOutput() []byte { return slices.Concat(r.Stdout, r.Stderr) }
+
+// ExitError describes a program that reported a failure.
+type ExitError struct {
+	Code      int
+	Message   string // the line of output that gives the reason, if any
+	MessageID string // the ID of that message, if any
+	Output    []byte
+	// Rejected is set if the queue manager received the command and rejected it,
+	// as opposed to a program that could not do its work at all.
+	Rejected bool
+}
+
+var leadingMessageID = regexp.MustCompile(`^AMQ[0-9]{4}`)
+
+// NewExitError returns the error for a failed program. Its message is the first
+// MQ message in the output, or else the first line other than IBM's copyright
+// notice.
+func NewExitError(result ExecResult) *ExitError {
+	e := &ExitError{Code: result.ExitCode, Output: result.CombinedOutput()}
+	for line := range strings.Lines(string(e.Output)) {
+		line = strings.TrimSpace(line)
+		if id := leadingMessageID.FindString(line); id != "" {
+			e.MessageID, e.Message = id, line
+			return e
+		}
+		if e.Message == "" && !strings.HasPrefix(line, "5724-") {
+			e.Message = line
+		}
+	}
+	return e
+}
+
+func (e *ExitError) Error() string {
+	if e.Message == "" {
+		return fmt.Sprintf("exit code %d", e.Code)
+	}
+	return fmt.Sprintf("%s (exit code %d)", e.Message, e.Code)
+}

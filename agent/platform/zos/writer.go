@@ -1,0 +1,172 @@
+package zos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// deleteDataSet returns the IDCAMS statement that deletes an archive log.
+func deleteDataSet(id recovery.SegmentID, migrated bool) (plugins.Command, error) {
+	text, err := idcams.Delete(id.Name, migrated)
+	return plugins.Command{Language: mq.IDCAMS, QueueManager: id.QueueManager, Text: text}, err
+}
+
+// migrateDataSet returns the TSO command that migrates an archive log. With WAIT,
+// the reply reports the result of the migration.
+func migrateDataSet(id recovery.SegmentID) (plugins.Command, error) {
+	name, err := idcams.Quote(id.Name)
+	return plugins.Command{Language: mq.TSO, QueueManager: id.QueueManager, Text: "HMIGRATE " + name + " WAIT"}, err
+}
+
+// Dial returns a dialer that reaches a queue-sharing group or a stand-alone queue
+// manager through t.
+func Dial(t connect.SubmitTransport) connect.Dialer { return dialer{t} }
+
+type dialer struct{ transport connect.SubmitTransport }
+
+func (d dialer) Reader(ctx context.Context) (connect.Reader, error) { return d.transport.Reader(ctx) }
+
+// Writer returns a writer that is also a [connect.Clock] if the submitter is one.
+func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
+	submitter, err := d.transport.OpenSubmitter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if clock, ok := submitter.(connect.Clock); ok {
+		return struct {
+			writer
+			connect.Clock
+		}{writer{submitter}, clock}, nil
+	}
+	return writer{submitter}, nil
+}
+
+// LocalLogPath supports [connect.Gate.LocalLogPath].
+func (d dialer) LocalLogPath(string) string { return d.transport.LocalDir() }
+
+// writer changes a queue-sharing group or a stand-alone queue manager.
+type writer struct{ connect.Submitter }
+
+// Do sends an MQSC command. Done means that the command was accepted; an
+// asynchronous command such as BACKUP CFSTRUCT can still fail.
+func (w writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+	if c.Language != mq.MQSC {
+		return connect.Refuse(c, "only MQSC commands can be sent to z/OS")
+	}
+	return w.send(ctx, c, checkMQSC)
+}
+
+// Remove deletes an archive log data set.
+func (w writer) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+	c, err := deleteDataSet(r.Segment, r.Migrated)
+	if err != nil {
+		return mq.Answer{}, plugins.Failed, err
+	}
+	return w.send(ctx, c, checkIDCAMS)
+}
+
+// Migrate has DFSMShsm migrate an archive log data set.
+func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+	c, err := migrateDataSet(id)
+	if err != nil {
+		return mq.Answer{}, plugins.Failed, err
+	}
+	return w.send(ctx, c, checkHSM)
+}
+
+// send submits a command. check returns nil if the reply reports success, a
+// *MessageError if it reports failure, and another error if it reports neither.
+func (w writer) send(ctx context.Context, c plugins.Command, check func(command string, reply []byte) error) (mq.Answer, plugins.State, error) {
+	answer, err := w.Submit(ctx, c)
+	if err == nil {
+		err = check(c.Text, answer.Body)
+	}
+	return answer, connect.Outcome(err), err
+}
+
+func checkMQSC(command string, reply []byte) error {
+	parsed, err := mqsc.ParseReplies(reply)
+	if err != nil {
+		return fmt.Errorf("%s: cannot parse the reply: %w", command, err)
+	}
+	var messages []mqsc.Message
+	for _, r := range parsed.Replies {
+		messages = append(messages, r.Messages...)
+	}
+	if parsed.Failed || len(parsed.Silent) > 0 {
+		failure := &connect.MessageError{What: command, ID: "CSQN205I", Text: "the command server reported an error"}
+		// The first message that is not part of the reply's framing gives the reason.
+		if i := slices.IndexFunc(messages, func(m mqsc.Message) bool {
+			return !m.Is("CSQ9022") && (!strings.HasPrefix(m.ID, "CSQN") || strings.HasSuffix(m.ID, "E"))
+		}); i >= 0 {
+			failure.ID, failure.Text = messages[i].ID, messages[i].Text
+		}
+		return failure
+	}
+	accepted := len(parsed.Sets) > 0 || slices.ContainsFunc(messages, func(m mqsc.Message) bool { return m.Is("CSQ9022") })
+	if !accepted || parsed.More {
+		return fmt.Errorf("%s: the reply is incomplete", command)
+	}
+	return nil
+}
+
+func checkIDCAMS(command string, reply []byte) error {
+	listing, err := idcams.Read(reply)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s: cannot parse the reply: %w", command, err)
+	case !listing.HasCode:
+		return fmt.Errorf("%s: the reply has no condition code", command)
+	case listing.Code != 0:
+		return &connect.MessageError{What: command, ID: listing.Messages[0].ID, Text: listing.Messages[0].Text}
+	}
+	return nil
+}
+
+// hsmResult matches the DFSMShsm message that ends a request with WAIT: ARC1000I
+// for success, ARC1001I for failure.
+var hsmResult = regexp.MustCompile(`\b(ARC100[01]I) +([^\r\n]*)`)
+
+func checkHSM(command string, reply []byte) error {
+	match := hsmResult.FindSubmatch(reply)
+	switch {
+	case match == nil:
+		return fmt.Errorf("%s: the reply has neither ARC1000I nor ARC1001I", command)
+	case string(match[1]) != "ARC1000I":
+		return &connect.MessageError{What: command, ID: string(match[1]), Text: string(match[2])}
+	}
+	return nil
+}
+
+// Force does nothing: a catalog update is durable when IDCAMS reports it.
+func (writer) Force(context.Context) error { return nil }
+
+// Discard does nothing, because Save and Restore create nothing.
+func (writer) Discard(context.Context, recovery.SegmentID, connect.Store) error { return nil }
+
+// MarkArchived fails: SET LOG has no ARCHIVED parameter on z/OS.
+func (writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+	return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
+}
+
+// Save fails with [ErrNoStores].
+func (writer) Save(context.Context, recovery.SegmentID, connect.Store) (connect.Content, error) {
+	return connect.Content{}, connect.ErrNoStores
+}
+
+// Restore fails with [ErrNoStores].
+func (writer) Restore(context.Context, recovery.Copy, connect.Store, io.Reader) (mq.Answer, error) {
+	return mq.Answer{}, connect.ErrNoStores
+}

@@ -1,0 +1,78 @@
+package zos
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// cannedReply answers every command with the same reply.
+type cannedReply struct {
+	io.Closer
+	body string
+	err  error
+	sent string
+}
+
+func (c *cannedReply) Submit(_ context.Context, command plugins.Command) (mq.Answer, error) {
+	c.sent = command.Text
+	return mq.Answer{Body: []byte(c.body)}, c.err
+}
+
+func TestZOSOutcomeComesFromTheReply(t *testing.T) {
+	id := recovery.SegmentID{QueueManager: "QM01", Name: "MQ.QM01.ARC1.A0000001"}
+	const (
+		backup         = "BACKUP CFSTRUCT(APP1) CMDSCOPE(QM01)"
+		remove         = "DELETE 'MQ.QM01.ARC1.A0000001' NONVSAM NOPURGE"
+		removeMigrated = "DELETE 'MQ.QM01.ARC1.A0000001' NOPURGE"
+		migrate        = "HMIGRATE 'MQ.QM01.ARC1.A0000001' WAIT"
+		deleted        = "IDC0550I ENTRY (A) MQ.QM01.ARC1.A0000001 DELETED\n"
+		completed      = "IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS "
+	)
+	for _, test := range []struct {
+		name, command, reply string
+		err                  error
+		want                 plugins.State
+		message              string
+	}{
+		{"accepted", backup, "CSQN205I COUNT=       2, RETURN=00000000, REASON=00000000\nCSQ9022I +QM01 CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION\n", nil, plugins.Done, ""},
+		{"rejected", backup, "CSQN205I COUNT=       3, RETURN=00000008, REASON=00000008\nCSQM125I +QM01 CSQELRBK CFSTRUCT(APP1) WAS NOT FOUND\nCSQ9023E +QM01 CSQELRBK ' BACKUP CFSTRUCT' ABNORMAL COMPLETION\n", nil, plugins.Failed, "CSQM125I"},
+		{"empty MQSC reply", backup, "", nil, plugins.Unknown, ""},
+		{"not sent", backup, "", connect.ErrNotSent, plugins.Failed, ""},
+		{"connection lost", backup, "", io.ErrUnexpectedEOF, plugins.Unknown, ""},
+		{"deleted", remove, deleted + completed + "0\n", nil, plugins.Done, ""},
+		{"deleted without recall", removeMigrated, deleted + completed + "0\n", nil, plugins.Done, ""},
+		{"not expired", remove, "IDC3009I ** VSAM CATALOG RETURN CODE IS 84 - REASON CODE IS IGG0CLEH-0\n" + completed + "8\n", nil, plugins.Failed, "IDC3009I"},
+		{"truncated", remove, deleted, nil, plugins.Unknown, ""},
+		{"migrated", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, plugins.Done, ""},
+		{"migration failed", migrate, "ARC1001I MQ.QM01.ARC1.A0000001 MIGRATE FAILED, RC=0002, REAS=0000\n", nil, plugins.Failed, "ARC1001I"},
+		{"migration only queued", migrate, "ARC1007I MIGRATE REQUEST 00000042 SENT TO DFSMSHSM\n", nil, plugins.Unknown, ""},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			system := &cannedReply{body: test.reply, err: test.err}
+			w := writer{system}
+			var state plugins.State
+			var err error
+			switch {
+			case test.command == backup:
+				_, state, err = w.Do(t.Context(), plugins.Command{Language: mq.MQSC, QueueManager: "QM01", Text: backup})
+			case strings.HasPrefix(test.command, "DELETE"):
+				_, state, err = w.Remove(t.Context(), connect.Removal{Segment: id, Migrated: test.command == removeMigrated})
+			default:
+				_, state, err = w.Migrate(t.Context(), id)
+			}
+			message := new(connect.MessageError)
+			errors.As(err, &message)
+			if state != test.want || (err == nil) != (state == plugins.Done) || message.ID != test.message || system.sent != test.command {
+				t.Errorf("sent %q: %s, %v; want %s with message %q", system.sent, state, err, test.want, test.message)
+			}
+		})
+	}
+}
