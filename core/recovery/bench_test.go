@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// BenchmarkDecide decides over a chain of n saved receivers, half of which
-// are needed. Per receiver: at most a microsecond, and at most 200 bytes
-// beyond the input.
+// BenchmarkDecide uses a chain of n receivers, half of them needed. The budget per
+// receiver is one microsecond and 200 bytes.
 func BenchmarkDecide(b *testing.B) {
 	for _, n := range []int{1e4, 1e5, 1e6} {
 		inventory := longChain(n)
@@ -28,8 +27,8 @@ func BenchmarkDecide(b *testing.B) {
 	}
 }
 
-// longChain is a chain of n receivers whose older half was saved, with the
-// media point in the middle and the restart point near the end.
+// longChain returns n receivers whose older half is saved, with the media recovery point
+// in the middle and the restart point near the end.
 func longChain(n int) Inventory {
 	inventory := Inventory{QueueManager: "QM", Ordered: true, Segments: make([]Segment, n)}
 	for i := range inventory.Segments {

@@ -2,111 +2,112 @@ package recovery
 
 import "github.com/mqhk/mqhk/core/finding"
 
-// VerdictKind says what becomes of a segment.
+// VerdictKind is the action decided for a segment.
 type VerdictKind uint8
 
-// The verdicts. The zero value is Keep.
+// Verdicts. The zero value is Keep.
 const (
-	Keep          VerdictKind = iota // a recovery, or a count of the policy, keeps it on the system
-	Archive                          // is to be copied to the store; stays
-	Delete                           // may go
-	ArchiveDelete                    // may go once it is in the store
-	HoldBack                         // no recovery needs it here, but something else keeps it for now
-	Archived                         // needed, not on the system, in a verified manifest
-	Lost                             // needed, not on the system, in no manifest
+	Keep          VerdictKind = iota // a recovery or the retention rule keeps it on the system
+	Archive                          // copy it to the store and keep it
+	Delete                           // eligible for deletion
+	ArchiveDelete                    // eligible for deletion once it is in the store
+	HoldBack                         // no recovery needs it on the system, but something else prevents deletion
+	Archived                         // needed and not on the system, but in a verified manifest
+	Lost                             // needed, and neither on the system nor in a manifest
 )
 
-var verdictWords = [...]string{"keep", "archive", "delete", "archive+delete", "hold", "archived", "lost"}
+var verdictNames = [...]string{"keep", "archive", "delete", "archive+delete", "hold", "archived", "lost"}
 
-// String gives the word used in reports.
+// String returns the name used in reports.
 func (k VerdictKind) String() string {
-	if int(k) < len(verdictWords) {
-		return verdictWords[k]
+	if int(k) < len(verdictNames) {
+		return verdictNames[k]
 	}
-	return verdictWords[Keep]
+	return verdictNames[Keep]
 }
 
-// ParseVerdictKind reads the word used in reports; any other word is Keep.
-func ParseVerdictKind(word string) VerdictKind {
-	for i, w := range verdictWords {
-		if w == word {
+// ParseVerdictKind is the inverse of [VerdictKind.String]. It returns Keep for an unknown
+// name.
+func ParseVerdictKind(name string) VerdictKind {
+	for i, w := range verdictNames {
+		if w == name {
 			return VerdictKind(i)
 		}
 	}
 	return Keep
 }
 
-// Goes tells whether the segment leaves the system.
-func (k VerdictKind) Goes() bool { return k == Delete || k == ArchiveDelete }
+// Deletes reports whether the verdict removes the segment from the system.
+func (k VerdictKind) Goes /*rename:Goes:Deletes*/ () bool { return k == Delete || k == ArchiveDelete }
 
-// Verdict is what the rule says of one segment, and why.
+// Verdict is the decision for one segment.
 type Verdict struct {
 	Kind   VerdictKind
-	Reason string // a stable slug: needed-restart, not-saved, behind, ...
-	Why    string // the same as a sentence, with names
+	Reason string // a stable identifier: needed-restart, not-saved, behind, ...
+	Why    string // the reason as text for the report
 }
 
-// Decision is what the rule says of a target: of each of its queue managers.
+// Decision is the result of [Decide] for all queue managers of a target.
 type Decision struct {
-	Promise  Promise
+	Promise/*rename:Promise:Rule*/ Promise
 	Managers []ManagerDecision
 	Findings []finding.Finding
 }
 
-// ManagerDecision is what the rule says of one queue manager's log.
+// ManagerDecision is the result of [Decide] for one queue manager.
 type ManagerDecision struct {
-	Inventory Inventory // what it was decided from; shared with the caller, not copied
+	Inventory Inventory // the input; shared with the caller, not copied
 	Verdicts  []Verdict // one for each of Inventory.Segments
-	Cut       int       // index of the oldest segment that the strategy keeps; 0: everything, also when nothing may go
+	Cut       int       // index of the oldest segment that the strategy keeps; 0 if deletion is blocked
 	Outlook   Outlook
 }
 
-// Outlook says what a recovery would meet after the plan was carried out.
+// Outlook describes each kind of recovery as it would be after the plan is applied.
 type Outlook struct {
-	Restart       Recovery // start of the queue manager after a failure
-	Rebuild       Recovery // re-creation of any damaged object
-	StartUpDamage Recovery // restart while an object that start-up itself needs is damaged
+	Restart                                                      Recovery // restart of the queue manager after a failure
+	Rebuild/*rename:Rebuild:Media*/ Recovery                     // media recovery of any damaged object
+	StartUpDamage/*rename:StartUpDamage:StartupDamage*/ Recovery // restart when an object that startup needs is damaged
 }
 
-// Readiness says whether a recovery can begin.
+// Readiness says whether a recovery can start.
 type Readiness uint8
 
-// ReadinessUnknown is the zero value: the recovery point is not known.
+// Readiness values. The zero value means that the recovery point is unknown.
 const (
 	ReadinessUnknown Readiness = iota
-	AtOnce                     // all it reads is on the system
-	RestoreFirst               // some of it must come back from a store first
-	Impossible                 // some of it is nowhere
+	AtOnce                     /*rename:AtOnce:Immediate*/ // all segments are on the system
+	RestoreFirst               // some must be restored from a store first
+	Impossible                 // some are missing
 )
 
-var readinessWords = [...]string{"unknown", "at once", "restore first", "impossible"}
+var readinessNames = [...]string{"unknown", "at once", "restore first", "impossible"}
 
-// String gives the words used in reports.
+// String returns the name used in reports.
 func (r Readiness) String() string {
-	if int(r) < len(readinessWords) {
-		return readinessWords[r]
+	if int(r) < len(readinessNames) {
+		return readinessNames[r]
 	}
-	return readinessWords[ReadinessUnknown]
+	return readinessNames[ReadinessUnknown]
 }
 
-// ParseReadiness reads the words used in reports; any others are unknown.
-func ParseReadiness(words string) Readiness {
-	for i, w := range readinessWords {
-		if w == words {
+// ParseReadiness is the inverse of [Readiness.String]. It returns ReadinessUnknown for an
+// unknown name.
+func ParseReadiness(name string) Readiness {
+	for i, w := range readinessNames {
+		if w == name {
 			return Readiness(i)
 		}
 	}
 	return ReadinessUnknown
 }
 
-// Recovery counts the segments that one kind of recovery reads and where
-// they would be.
+// Recovery counts the segments that one kind of recovery reads, by location.
 type Recovery struct {
-	Ready    Readiness
-	Needs    int    // segments it reads
-	OnSystem int    // of these, readable on the system
-	InStore  int    // of these, to be restored first
-	Missing  int    // of these, nowhere
-	First    string // the oldest segment to be restored, when InStore > 0
-	Last     string // the newest one
+	Ready/*rename:Ready:Readiness*/ Readiness
+	Needs/*rename:Needs:Total*/ int // segments that it reads
+	OnSystem                        int    // readable on the system
+	InStore                         int    // must be restored first
+	Missing                         int    // neither on the system nor in a store
+	First                           string // oldest segment to restore, if InStore > 0
+	Last                            string // newest segment to restore
 }

@@ -1,13 +1,11 @@
-// Package recovery holds the rule that decides which pieces of a queue
-// manager's log may go.
+// Package recovery decides which segments of a queue manager's log can be deleted.
 //
-// It is pure: facts and a promise go in, a verdict and a reason for each
-// [Segment] come out. There is no I/O, no clock and no platform in it; the
-// order of the segments and the place of each recovery point in that order
-// are settled by core/observe before it is asked.
+// A recovery reads the log without gaps from its recovery point to the newest entry: a
+// [RequiredRange]. [Decide] keeps everything from the oldest range that the
+// [RetentionRule] requires on the system, and deletes older segments oldest first. If the
+// observed data is insufficient, it deletes nothing. [Guard] repeats the decision before
+// each deletion, and [PlanSpace] shows what weaker rules would free.
 //
-// The rule in one sentence: a recovery reads from its recovery point (a
-// [Need]) to the newest entry without a hole, so whatever lies at or after
-// the oldest need that the strategy keeps on the system stays, and what goes
-// goes oldest first ([Decide]). Where the facts leave no bound nothing goes.
+// The package does no I/O and reads no clock. The packages under core/observe put the
+// segments in order and locate the recovery points beforehand.
 package recovery

@@ -2,163 +2,161 @@ package recovery
 
 import "fmt"
 
-// Guard is the second key: a fresh look at all that promises bind, asked
-// before each segment goes. Plugins plan with [Decide]; the host holds this
-// against what they planned.
+// Guard is the deletion guard. Plugins plan with [Decide]; before each deletion the agent
+// checks their plan against a Guard built from its own fresh observation and all rules
+// that apply to the target.
 type Guard struct {
-	promises int
-	allowed  map[SegmentID]*judged
+	rules    int
+	segments map[SegmentID]*combinedVerdict
 }
 
-// judged is what all promises together say of one segment.
-type judged struct {
-	fingerprint string
-	goes        int      // promises that let it go, as it is or once it is saved
-	marks       int      // promises by which it is to be reported as archived
-	unmarked    *Refusal // of the first that keeps it from being reported, where the queue manager waits for that; nil: none
-	refusal     *Refusal // of the first that does not; nil: none
-	unsaved     *Refusal // of the first that wants it saved first; nil: none
+// combinedVerdict merges the verdicts of all rules for one segment.
+type combinedVerdict struct {
+	fingerprint   string
+	deleteVotes   int      // rules that allow deletion, possibly after archiving
+	notifyVotes   int      // rules that allow reporting it as archived
+	notifyRefusal *Refusal // from the first rule that forbids reporting it as archived
+	refusal       *Refusal // from the first rule that forbids deletion
+	unsaved       *Refusal // from the first rule that requires archiving first
 }
 
-// NewGuard judges fresh inventories under every promise that binds the
-// target. Without a promise nothing is allowed.
-func NewGuard(now []Inventory, all []Promise) Guard {
-	decisions := make([]Decision, len(all))
-	for i, promise := range all {
-		decisions[i] = Decide(now, promise)
+// NewGuard evaluates fresh inventories under every rule that applies to the target. With
+// no rules it allows nothing.
+func NewGuard(inventories []Inventory, rules []Promise) Guard {
+	decisions := make([]Decision, len(rules))
+	for i, rule := range rules {
+		decisions[i] = Decide(inventories, rule)
 	}
 	return GuardFor(decisions...)
 }
 
-// GuardFor returns a guard that allows only what all the decisions allow. They
-// must be of the same observation.
+// GuardFor returns a guard that allows only what all the decisions allow. They must be
+// based on the same observation.
 func GuardFor(decisions ...Decision) Guard {
-	g := Guard{promises: len(decisions), allowed: make(map[SegmentID]*judged)}
+	g := Guard{rules: len(decisions), segments: make(map[SegmentID]*combinedVerdict)}
 	for _, decision := range decisions {
 		for _, manager := range decision.Managers {
 			for i, verdict := range manager.Verdicts {
 				g.add(manager.Inventory.Segments[i], verdict, decision.Promise.Strategy)
-				g.addReport(manager, i, decision.Promise.Strategy)
+				g.addNotify(manager, i, decision.Promise.Strategy)
 			}
 		}
 	}
 	return g
 }
 
-// addReport adds what a promise says of reporting a segment as archived.
-func (g Guard) addReport(m ManagerDecision, i int, strategy Strategy) {
+// addNotify records whether a rule allows reporting segment i as archived.
+func (g Guard) addNotify(m ManagerDecision, i int, strategy Strategy) {
 	s := m.Inventory.Segments[i]
-	seen := g.allowed[s.ID]
+	combined := g.segments[s.ID]
 	switch {
 	case m.ToReport(i):
-		seen.marks++
-	case seen.unmarked == nil && m.Inventory.Remover == OnceReported && s.State == Online:
-		seen.unmarked = &Refusal{s.ID, strategy, m.Verdicts[i].Why}
+		combined.notifyVotes++
+	case combined.notifyRefusal == nil && m.Inventory.Remover == OnceReported && s.State == Online:
+		combined.notifyRefusal = &Refusal{s.ID, strategy, m.Verdicts[i].Why}
 	}
 }
 
-const standsTwice = "it stands twice in the list"
+const listedTwice = "listed more than once"
 
 func (g Guard) add(s Segment, verdict Verdict, strategy Strategy) {
-	seen := g.allowed[s.ID]
-	if seen == nil {
-		seen = &judged{fingerprint: s.Fingerprint}
-		g.allowed[s.ID] = seen
+	combined := g.segments[s.ID]
+	if combined == nil {
+		combined = &combinedVerdict{fingerprint: s.Fingerprint}
+		g.segments[s.ID] = combined
 	}
 	switch {
-	case seen.fingerprint != s.Fingerprint:
-		seen.refusal = &Refusal{Segment: s.ID, Why: standsTwice}
+	case combined.fingerprint != s.Fingerprint:
+		combined.refusal = &Refusal{Segment: s.ID, Why: listedTwice}
 	case verdict.Kind == Delete:
-		seen.goes++
+		combined.deleteVotes++
 	case verdict.Kind == ArchiveDelete:
-		seen.goes++
-		if seen.unsaved == nil {
-			seen.unsaved = &Refusal{s.ID, strategy, "not in the store yet: " + verdict.Why}
+		combined.deleteVotes++
+		if combined.unsaved == nil {
+			combined.unsaved = &Refusal{s.ID, strategy, "not in the store yet: " + verdict.Why}
 		}
-	case seen.refusal == nil:
-		seen.refusal = &Refusal{s.ID, strategy, verdict.Why}
+	case combined.refusal == nil:
+		combined.refusal = &Refusal{s.ID, strategy, verdict.Why}
 	}
 }
 
-// Allow tells whether the segment may be deleted now: nil, or why not. The
-// fingerprint is that of the segment when it was planned; a segment that has
-// changed since is not the one that was judged.
+// Allow returns nil if the segment may be deleted now, and a [Refusal] otherwise. The
+// fingerprint is the one recorded in the plan; a segment that has changed since is
+// refused.
 func (g Guard) Allow(id SegmentID, fingerprint string) error {
 	if err := g.AllowOnceSaved(id, fingerprint); err != nil {
 		return err
 	}
-	if refusal := g.allowed[id].unsaved; refusal != nil {
+	if refusal := g.segments[id].unsaved; refusal != nil {
 		return refusal
 	}
 	return nil
 }
 
-// AllowOnceSaved tells whether the segment may be deleted once a verified copy
-// of it is in a store: what is asked before the copy is made.
+// AllowOnceSaved is like [Guard.Allow] but assumes that a verified copy will be in a
+// store. It is called before the copy is made.
 func (g Guard) AllowOnceSaved(id SegmentID, fingerprint string) error {
-	seen, err := g.find(id)
+	combined, err := g.find(id)
 	switch {
 	case err != nil:
 		return err
-	case seen.refusal != nil:
-		return seen.refusal
-	case seen.goes != g.promises:
-		return &Refusal{Segment: id, Why: standsTwice} // each promise let it go more than once
+	case combined.refusal != nil:
+		return combined.refusal
+	case combined.deleteVotes != g.rules:
+		return &Refusal{Segment: id, Why: listedTwice} // a rule voted more than once
 	}
-	return seen.is(id, fingerprint)
+	return combined.checkFingerprint(id, fingerprint)
 }
 
-// AllowReport tells whether the queue manager may be told that the segment is
-// archived, once a verified copy of it is in a store: from then on it removes
-// or reuses it as it sees fit.
-func (g Guard) AllowReport(id SegmentID, fingerprint string) error {
-	seen, err := g.find(id)
+// AllowNotify returns nil if the segment may be reported to the queue manager as archived
+// once a verified copy is in a store. After that the queue manager can remove or reuse it
+// at any time.
+func (g Guard) AllowReport /*rename:AllowReport:AllowNotify*/ (id SegmentID, fingerprint string) error {
+	combined, err := g.find(id)
 	switch {
 	case err != nil:
 		return err
-	case seen.unmarked != nil:
-		return seen.unmarked
-	case seen.marks != g.promises:
-		return &Refusal{Segment: id, Why: "the queue manager does not wait for word of it"}
+	case combined.notifyRefusal != nil:
+		return combined.notifyRefusal
+	case combined.notifyVotes != g.rules:
+		return &Refusal{Segment: id, Why: "the queue manager is not waiting for it to be archived"}
 	}
-	return seen.is(id, fingerprint)
+	return combined.checkFingerprint(id, fingerprint)
 }
 
-// find gives what the promises say of a segment.
-func (g Guard) find(id SegmentID) (*judged, error) {
-	seen, ok := g.allowed[id]
+func (g Guard) find(id SegmentID) (*combinedVerdict, error) {
+	combined, ok := g.segments[id]
 	switch {
-	case g.promises == 0:
-		return nil, &Refusal{Segment: id, Why: "no policy speaks of it"}
+	case g.rules == 0:
+		return nil, &Refusal{Segment: id, Why: "no policy covers it"}
 	case !ok:
-		return nil, &Refusal{Segment: id, Why: "it is not in the list of segments"}
+		return nil, &Refusal{Segment: id, Why: "not in the list of segments"}
 	}
-	return seen, nil
+	return combined, nil
 }
 
-// is tells whether a segment is the one that was planned with.
-func (j *judged) is(id SegmentID, fingerprint string) error {
-	if fingerprint == "" || fingerprint != j.fingerprint {
-		return &Refusal{Segment: id, Why: "it is not the segment that was planned: its fingerprint differs"}
+func (v *combinedVerdict) checkFingerprint(id SegmentID, fingerprint string) error {
+	if fingerprint == "" || fingerprint != v.fingerprint {
+		return &Refusal{Segment: id, Why: "changed since it was planned: its fingerprint differs"}
 	}
 	return nil
 }
 
-// Allow asks a fresh [Guard] about one segment.
-func Allow(now []Inventory, all []Promise, id SegmentID, fingerprint string) error {
-	return NewGuard(now, all).Allow(id, fingerprint)
+// Allow checks one segment with a new [Guard].
+func Allow(inventories []Inventory, rules []Promise, id SegmentID, fingerprint string) error {
+	return NewGuard(inventories, rules).Allow(id, fingerprint)
 }
 
-// Refusal says why a segment may not go.
+// Refusal is the error for a segment that must not be deleted.
 type Refusal struct {
 	Segment  SegmentID
-	Strategy Strategy // of the promise that keeps it; none: it is refused under any
+	Strategy Strategy // of the rule that keeps it; NoStrategy if refused under any rule
 	Why      string
 }
 
 func (r *Refusal) Error() string {
 	if r.Strategy == NoStrategy {
-		return fmt.Sprintf("%s may not go: %s", r.Segment, r.Why)
+		return fmt.Sprintf("cannot delete %s: %s", r.Segment, r.Why)
 	}
-	return fmt.Sprintf("%s may not go: %s: %s", r.Segment, r.Strategy, r.Why)
+	return fmt.Sprintf("cannot delete %s: %s: %s", r.Segment, r.Strategy, r.Why)
 }

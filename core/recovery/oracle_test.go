@@ -4,22 +4,21 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/finding"
-
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// oracle says the rule once more in the words of the design, without regard
-// to cost: each question is asked of each segment and each need.
+// oracle is an independent, brute-force implementation of Decide.
 type oracle struct {
 	Inventory
 	Promise
 }
 
-func (o oracle) here(i int) bool {
+func (o oracle) present(i int) bool {
 	return !slices.Contains([]State{Absent, Empty, Reuse}, o.Segments[i].State)
 }
 
@@ -27,13 +26,13 @@ func (o oracle) copied(i int) bool {
 	return slices.ContainsFunc(o.Copies, func(c Copy) bool { return c.Verified && c.Segment == o.Segments[i].ID })
 }
 
-// covered tells whether a need of one of the kinds has entries in segment i.
+// covered reports whether a range of a wanted kind includes segment i.
 func (o oracle) covered(i int, wanted func(NeedKind) bool) bool {
 	return slices.ContainsFunc(o.Needs, func(n Need) bool { return wanted(n.Kind) && n.From <= o.Segments[i].To })
 }
 
-func (o oracle) kept(kind NeedKind) bool {
-	if kind == DataBackup || kind == RecoverySet { // a copy will do
+func (o oracle) keepsKind(kind NeedKind) bool {
+	if kind == DataBackup || kind == RecoverySet { // a copy is enough
 		return o.Strategy == NoStrategy
 	}
 	switch o.Strategy {
@@ -45,27 +44,27 @@ func (o oracle) kept(kind NeedKind) bool {
 	return true
 }
 
-func (o oracle) knows(kind NeedKind) bool {
+func (o oracle) hasKind(kind NeedKind) bool {
 	return slices.ContainsFunc(o.Needs, func(n Need) bool { return n.Kind == kind })
 }
 
-// read tells whether any recovery reads segment i.
-func (o oracle) read(i int) bool {
-	anything := o.Strategy == FastStartup && !o.knows(Media) && !o.knows(Published)
+// isRead reports whether any recovery reads segment i.
+func (o oracle) isRead(i int) bool {
+	anything := o.Strategy == FastStartup && !o.hasKind(Media) && !o.hasKind(Published)
 	return anything || o.covered(i, func(kind NeedKind) bool { return kind != Hold })
 }
 
-// stays tells whether segment i is kept as it is: something kept covers it, or
-// it is not older than what is being written.
-func (o oracle) stays(i int) bool { return o.keeps(i, o.kept) }
+// isKept reports whether segment i is in a range that the strategy keeps, or is not older
+// than the current segment.
+func (o oracle) isKept(i int) bool { return o.keptBy(i, o.keepsKind) }
 
-// demanded tells whether segment i has to be readable on the system. A hold
-// keeps what is there and demands nothing.
-func (o oracle) demanded(i int) bool {
-	return o.keeps(i, func(kind NeedKind) bool { return kind != Hold && o.kept(kind) })
+// mustBeOnSystem reports whether segment i must be readable on the system. A hold does
+// not require that.
+func (o oracle) mustBeOnSystem(i int) bool {
+	return o.keptBy(i, func(kind NeedKind) bool { return kind != Hold && o.keepsKind(kind) })
 }
 
-func (o oracle) keeps(i int, wanted func(NeedKind) bool) bool {
+func (o oracle) keptBy(i int, wanted func(NeedKind) bool) bool {
 	for j := range o.Segments[:i+1] {
 		if o.Segments[j].State == Current {
 			return true
@@ -74,8 +73,9 @@ func (o oracle) keeps(i int, wanted func(NeedKind) bool) bool {
 	return o.covered(i, wanted)
 }
 
-// sound tells whether the facts leave a bound and every recovery can be had.
-func (o oracle) sound() bool {
+// valid reports whether the required recovery points are known and every recovery is
+// possible.
+func (o oracle) valid() bool {
 	current := 0
 	for i, s := range o.Segments {
 		if s.State == Current {
@@ -84,10 +84,10 @@ func (o oracle) sound() bool {
 			return false
 		}
 		readable := s.State == Current || s.State == Online || s.State == Saved
-		if s.State == Empty || s.State == Reuse || readable || !o.read(i) {
+		if s.State == Empty || s.State == Reuse || readable || !o.isRead(i) {
 			continue
 		}
-		if !o.copied(i) || o.demanded(i) {
+		if !o.copied(i) || o.mustBeOnSystem(i) {
 			return false
 		}
 	}
@@ -97,31 +97,30 @@ func (o oracle) sound() bool {
 		}
 	}
 	critical := slices.ContainsFunc(o.Open, func(f finding.Finding) bool { return f.Severity == finding.Critical })
-	both := o.knows(Published) || o.knows(Restart) && o.knows(Media)
-	bound := both && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.knows(Restart)
+	both := o.hasKind(Published) || o.hasKind(Restart) && o.hasKind(Media)
+	bound := both && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.hasKind(Restart)
 	return current == 1 && !critical && bound
 }
 
-// goes gives what becomes of one segment for itself: Delete, ArchiveDelete or,
-// for all that stays, Keep.
-func (o oracle) goes(i int) VerdictKind {
+// verdict returns Delete, ArchiveDelete or Keep for segment i, ignoring order and limits.
+func (o oracle) verdict(i int) VerdictKind {
 	s := o.Segments[i]
 	spare, newer := 0, 0
 	for j := i + 1; j < len(o.Segments); j++ {
-		if o.here(j) {
+		if o.present(j) {
 			newer++
-			if !o.stays(j) {
+			if !o.isKept(j) {
 				spare++
 			}
 		}
 	}
 	old := o.MinAge == 0 || !s.Unneeded.IsZero() && !s.Unneeded.Add(o.MinAge).After(o.Observed)
 	switch {
-	case !o.here(i) || o.stays(i) || spare < o.Margin || newer < o.KeepNewest:
+	case !o.present(i) || o.isKept(i) || spare < o.Margin || newer < o.KeepNewest:
 	case s.State == StateUnknown || s.Pin != "" || !old:
 	case o.copied(i):
 		return Delete
-	case o.read(i):
+	case o.isRead(i):
 		return ArchiveDelete
 	case s.State == Saved || s.State == Freed || o.Unsaved == DeleteUnsaved:
 		return Delete
@@ -131,114 +130,112 @@ func (o oracle) goes(i int) VerdictKind {
 	return Keep
 }
 
-// waits tells whether the queue manager waits for word of segment i.
-func (o oracle) waits(i int) bool {
+// awaitsNotify reports whether the queue manager waits for segment i to be archived.
+func (o oracle) awaitsNotify(i int) bool {
 	written := slices.ContainsFunc(o.Segments[i:], func(s Segment) bool { return s.State == Current })
-	return o.Remover == OnceReported && o.Segments[i].State == Online && written && o.sound()
+	return o.Remover == OnceReported && o.Segments[i].State == Online && written && o.valid()
 }
 
-// reported tells whether the queue manager is to be told of segment i: it waits
-// for that, nothing keeps it beyond what is needed, and the limit has room.
-func (o oracle) reported(i int) bool {
+// notified reports whether segment i is reported as archived in this run.
+func (o oracle) notified(i int) bool {
 	older := 0
 	for j := range i {
-		if o.waits(j) && o.lets(j) {
+		if o.awaitsNotify(j) && o.releasable(j) {
 			older++
 		}
 	}
-	return o.waits(i) && o.lets(i) && (o.MaxDeletes == 0 || older < o.MaxDeletes)
+	return o.awaitsNotify(i) && o.releasable(i) && (o.MaxDeletes == 0 || older < o.MaxDeletes)
 }
 
-// lets tells whether segment i may be given into the hands of a queue manager
-// that then removes it as it sees fit.
-func (o oracle) lets(i int) bool {
+// releasable reports whether the queue manager may be allowed to remove segment i.
+func (o oracle) releasable(i int) bool {
 	spare, newer := 0, 0
 	for j := i + 1; j < len(o.Segments); j++ {
-		if o.here(j) {
+		if o.present(j) {
 			newer++
-			if !o.stays(j) {
+			if !o.isKept(j) {
 				spare++
 			}
 		}
 	}
 	age := o.Observed.Sub(o.Segments[i].Unneeded)
 	return !o.covered(i, func(k NeedKind) bool { return k == Hold || k == Replay }) &&
-		(o.Margin == 0 || !o.stays(i) && spare >= o.Margin) && newer >= o.KeepNewest &&
+		(o.Margin == 0 || !o.isKept(i) && spare >= o.Margin) && newer >= o.KeepNewest &&
 		(o.MinAge == 0 || !o.Segments[i].Unneeded.IsZero() && age >= o.MinAge)
 }
 
-// copiedForSite tells whether segment i is to be copied since the site needs it
-// for something of which the queue manager, which removes it, knows nothing.
+// copiedForSite reports whether segment i must be copied because the site needs it and
+// the queue manager may remove it.
 func (o oracle) copiedForSite(i int) bool {
 	site := func(k NeedKind) bool { return slices.Contains([]NeedKind{DataBackup, RecoverySet, Replay, Hold}, k) }
 	written := slices.ContainsFunc(o.Segments[i+1:], func(s Segment) bool { return s.State == Current })
-	whole := o.Segments[i].State == Online || o.Segments[i].State == Saved
-	// The error log tells no more than that what lies before the restart point is complete.
+	complete := o.Segments[i].State == Online || o.Segments[i].State == Saved
+	// With a restart point from the error log, only older segments are known to be
+	// complete.
 	logged := slices.ContainsFunc(o.Needs, func(n Need) bool { return n.Kind == Restart && n.Logged && n.From <= o.Segments[i].To })
-	return o.Remover != ByHousekeeper && whole && written && !logged && !o.copied(i) && o.covered(i, site) && o.sound()
+	return o.Remover != ByHousekeeper && complete && written && !logged && !o.copied(i) && o.covered(i, site) && o.valid()
 }
 
-// plan gives what becomes of all segments.
+// plan returns the verdicts of all segments.
 func (o oracle) plan() []VerdictKind {
 	plan := make([]VerdictKind, len(o.Segments))
-	if !o.sound() || o.Remover != ByHousekeeper || o.Weakest != NoStrategy && o.Strategy > o.Weakest {
+	if !o.valid() || o.Remover != ByHousekeeper || o.Weakest != NoStrategy && o.Strategy > o.Weakest {
 		return plan
 	}
 	going, present, stopped := 0, 0, false
 	for i := range plan {
-		if !o.here(i) {
+		if !o.present(i) {
 			continue
 		}
 		present++
-		if kind := o.goes(i); kind != Keep && !(o.Ordered && stopped) {
+		if kind := o.verdict(i); kind != Keep && !(o.Ordered && stopped) {
 			plan[i] = kind
 			going++
 		} else {
 			stopped = true
 		}
 	}
-	most := going
+	limit := going
 	if o.MaxDeletes > 0 {
-		most = min(most, o.MaxDeletes)
+		limit = min(limit, o.MaxDeletes)
 	}
 	if o.MaxPercent > 0 && going*100 > o.MaxPercent*present {
-		most = 0
+		limit = 0
 	}
 	for i := range plan {
-		if plan[i] != Keep && most == 0 {
+		if plan[i] != Keep && limit == 0 {
 			plan[i] = Keep
 		} else if plan[i] != Keep {
-			most--
+			limit--
 		}
 	}
 	return plan
 }
 
-// The rule, its outlook and its guard agree with a second one that shares no
-// code with it, and leave their input alone.
+// Decide, its outlook and the guard agree with the oracle and do not modify their input.
 func TestDecideAgainstOracle(t *testing.T) {
-	goes := make(map[VerdictKind]int)
+	counts := make(map[VerdictKind]int)
 	testrun.Checks(t, 3000, 30000)
 	rapid.Check(t, func(t *rapid.T) {
-		for _, kind := range checkPlan(t, drawInventory(t), drawPromise(t)) {
-			goes[kind]++
+		for _, kind := range checkPlan(t, drawInventory(t), drawRule(t)) {
+			counts[kind]++
 		}
 	})
-	if goes[Delete] < 50 || goes[ArchiveDelete] < 10 {
-		t.Errorf("the draws test too little: %v", goes)
+	if counts[Delete] < 50 || counts[ArchiveDelete] < 10 {
+		t.Errorf("too few generated deletions: %v", counts)
 	}
 }
 
-func checkPlan(t *rapid.T, inv Inventory, promise Promise) []VerdictKind {
+func checkPlan(t *rapid.T, inv Inventory, rule Promise) []VerdictKind {
 	before := inv
 	before.Segments, before.Needs = slices.Clone(inv.Segments), slices.Clone(inv.Needs)
 	before.Copies, before.Open = slices.Clone(inv.Copies), slices.Clone(inv.Open)
-	got := Decide([]Inventory{inv}, promise).Managers[0]
+	got := Decide([]Inventory{inv}, rule).Managers[0]
 	if !reflect.DeepEqual(inv, before) {
 		t.Fatal("the inventory was changed")
 	}
-	plan := oracle{inv, promise}.plan()
-	guard := NewGuard([]Inventory{inv}, []Promise{promise})
+	plan := oracle{inv, rule}.plan()
+	guard := NewGuard([]Inventory{inv}, []Promise{rule})
 	for i, verdict := range got.Verdicts {
 		if kind := verdict.Kind; kind.Goes() != plan[i].Goes() || kind.Goes() && kind != plan[i] {
 			t.Fatalf("segment %d: %s (%s), the oracle says %s", i, kind, verdict.Why, plan[i])
@@ -246,19 +243,18 @@ func checkPlan(t *rapid.T, inv Inventory, promise Promise) []VerdictKind {
 		if allowed := guard.Allow(inv.Segments[i].ID, "f") == nil; allowed != (plan[i] == Delete) {
 			t.Fatalf("segment %d: the guard allows it: %t, the oracle says %s", i, allowed, plan[i])
 		}
-		o := oracle{inv, promise}
-		reported, kept := o.reported(i), o.copiedForSite(i) || o.waits(i) && !o.copied(i)
+		o := oracle{inv, rule}
+		reported, kept := o.notified(i), o.copiedForSite(i) || o.awaitsNotify(i) && !o.copied(i)
 		allowed := guard.AllowReport(inv.Segments[i].ID, "f") == nil
 		if (verdict.Kind == Archive) != (reported || kept) || got.ToReport(i) != reported || allowed != reported {
-			t.Fatalf("segment %d: %s (%s), the oracle says that it is to be reported: %t, copied for the site: %t; the guard lets it be reported: %t", i, verdict.Kind, verdict.Why, reported, kept, allowed)
+			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, reported, kept, allowed)
 		}
 	}
-	checkOutlook(t, oracle{inv, promise}, plan, got.Outlook)
+	checkOutlook(t, oracle{inv, rule}, plan, got.Outlook)
 	return plan
 }
 
-// checkOutlook carries the plan out and looks where each recovery finds what
-// it reads.
+// checkOutlook compares the outlook with the oracle's.
 func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
 	restart := func(k NeedKind) bool { return k == Restart || k == UnitOfWork }
 	media := func(k NeedKind) bool { return k == Media || k == PageSet || k == Structure }
@@ -266,10 +262,10 @@ func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
 		return func(k NeedKind) bool { return a(k) || b(k) }
 	}
 	published := func(k NeedKind) bool { return k == Published }
-	if !o.knows(Restart) && !o.knows(UnitOfWork) {
+	if !o.hasKind(Restart) && !o.hasKind(UnitOfWork) {
 		restart = published
 	}
-	if !o.knows(Media) && !o.knows(PageSet) && !o.knows(Structure) {
+	if !o.hasKind(Media) && !o.hasKind(PageSet) && !o.hasKind(Structure) {
 		media = published
 	}
 	known := func(wanted func(NeedKind) bool) bool {
@@ -282,7 +278,7 @@ func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
 		got    Recovery
 	}{
 		{"restart", restart, known(restart), got.Restart},
-		{"rebuild", media, known(media), got.Rebuild},
+		{"media", media, known(media), got.Rebuild},
 		{"start-up damage", or(restart, media), known(restart) && known(media), got.StartUpDamage},
 	} {
 		want := Recovery{}
@@ -327,4 +323,98 @@ func (o oracle) recovery(plan []VerdictKind, wanted func(NeedKind) bool) Recover
 		r.Ready = Impossible
 	}
 	return r
+}
+
+// upTo draws uniformly from 0 to n, using splitmix64. rapid's own generators favour small
+// numbers, with which nothing would be deleted.
+func upTo(t *rapid.T, n int, label string) int {
+	x := rapid.Uint64().Draw(t, label) + 0x9e3779b97f4a7c15
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return int((x ^ x>>31) % uint64(n+1))
+}
+
+// oneIn returns true with probability 1/n.
+func oneIn(t *rapid.T, n int, label string) bool { return upTo(t, n-1, label) == 0 }
+
+// drawInventory draws an inventory, usually a valid one so that some segments are
+// deletable.
+func drawInventory(t *rapid.T) Inventory {
+	n := upTo(t, 12, "segments")
+	inv := Inventory{QueueManager: "QM", Ordered: oneIn(t, 2, "ordered"), Observed: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	states := []State{Saved, Saved, Saved, Saved, Online, Online, Empty, Reuse}
+	if oneIn(t, 3, "odd") {
+		states = append(states, Freed, Partial, Absent, StateUnknown)
+	}
+	for i := range n {
+		s := Segment{ID: SegmentID{"QM", "LIB", string(rune('A' + i))}, From: Position(10 * (i + 1)), To: Position(10*i + 19), Bytes: 1, Fingerprint: "f"}
+		s.State = states[upTo(t, len(states)-1, "state")]
+		if oneIn(t, 20, "pinned") {
+			s.Pin = "behind"
+		}
+		if !oneIn(t, 6, "no age") {
+			s.Unneeded = inv.Observed.Add(-time.Duration(1+upTo(t, 4, "age")) * time.Hour)
+		}
+		if copied := upTo(t, 4, "copy"); copied < 2 {
+			inv.Copies = append(inv.Copies, Copy{Segment: s.ID, Store: "vault", Verified: copied == 0})
+		}
+		inv.Segments = append(inv.Segments, s)
+	}
+	if n > 0 {
+		drawRanges(t, &inv, n)
+	}
+	if oneIn(t, 8, "removed by the manager") {
+		inv.Remover = Remover(1 + upTo(t, 1, "remover"))
+	}
+	if oneIn(t, 8, "weakest") {
+		inv.Weakest = Strategy(1 + upTo(t, 2, "of the strategies"))
+	}
+	if oneIn(t, 20, "open") {
+		codes := []finding.Code{finding.NotAnswered, finding.MarkTie}
+		inv.Open = append(inv.Open, finding.New(codes[upTo(t, 1, "code")], "x"))
+	}
+	return inv
+}
+
+// drawRanges draws the current segment and the required ranges.
+func drawRanges(t *rapid.T, inv *Inventory, n int) {
+	if !oneIn(t, 20, "no current") {
+		inv.Segments[n-1].State = Current
+	}
+	if oneIn(t, 20, "one more current") {
+		inv.Segments[upTo(t, n-1, "which")].State = Current
+	}
+	for _, kind := range []NeedKind{Restart, Media, Restart, Media, Published, UnitOfWork, Hold, Structure, DataBackup, RecoverySet, Replay} {
+		limit := 3 // restart and media points are present three times in four
+		if kind > Media {
+			limit = 1
+		}
+		if upTo(t, 3, "need "+kind.String()) >= limit || kind > DataBackup && kind < Hold && !oneIn(t, 3, "rare need") {
+			continue
+		}
+		from := 10 + max(upTo(t, 10*n-1, "from"), upTo(t, 10*n-1, "or"))
+		if oneIn(t, 60, "before all") {
+			from = 1
+		}
+		inv.Needs = append(inv.Needs, Need{Kind: kind, From: Position(from), Logged: oneIn(t, 40, "logged")})
+	}
+}
+
+// drawRule draws a rule in which each limit is set half of the time.
+func drawRule(t *rapid.T) Promise {
+	sometimes := func(limit int, label string) int { return max(0, upTo(t, 2*limit, label)-limit) }
+	p := Promise{
+		Strategy:   Strategy(1 + upTo(t, 2, "strategy")),
+		Margin:     sometimes(3, "margin"),
+		KeepNewest: sometimes(6, "keep newest"),
+		MinAge:     time.Duration(sometimes(4, "min age")) * time.Hour,
+		Unsaved:    Unsaved(upTo(t, 2, "unsaved")),
+		MaxDeletes: sometimes(6, "max deletes"),
+		MaxPercent: sometimes(100, "max percent"),
+	}
+	p.TrustErrorLog = oneIn(t, 2, "trust")
+	if oneIn(t, 20, "no strategy") {
+		p.Strategy = NoStrategy
+	}
+	return p
 }

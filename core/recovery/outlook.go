@@ -1,7 +1,7 @@
 package recovery
 
-// outlook says what each recovery would meet after the plan was carried out.
-// Where only the older of both points is known each is taken to begin there.
+// outlook describes each recovery after the plan is applied. If only the published point
+// is known, both recoveries are assumed to start there.
 func (d *decider) outlook() Outlook {
 	restart, media := d.start(Restart), d.start(Media)
 	both := min(restart, media)
@@ -12,47 +12,47 @@ func (d *decider) outlook() Outlook {
 	}
 }
 
-const notKnown = -2
+const unknownIndex = -2
 
-// start gives the index from which on a recovery of the kind reads: -1 when
-// that is before everything known, notKnown when nothing tells it.
+// start returns the index of the first segment that a recovery of this kind reads: -1 if
+// it is older than all known segments, unknownIndex if there is no recovery point.
 func (d *decider) start(kind NeedKind) int {
-	at, published := notKnown, notKnown
+	at, published := unknownIndex, unknownIndex
 	for _, need := range d.Needs {
 		switch i := d.index(need.From); {
-		case need.Kind == kind || kind == Restart && need.Kind == UnitOfWork || kind == Media && need.Kind.rebuilds():
-			if at == notKnown || i < at {
+		case need.Kind == kind || kind == Restart && need.Kind == UnitOfWork || kind == Media && need.Kind.isZOSMedia():
+			if at == unknownIndex || i < at {
 				at = i
 			}
-		case need.Kind == Published && (published == notKnown || i < published):
+		case need.Kind == Published && (published == unknownIndex || i < published):
 			published = i
 		}
 	}
-	if at == notKnown {
+	if at == unknownIndex {
 		return published
 	}
 	return at
 }
 
-// rebuilds tells whether an object is made anew from there on, on z/OS: a page set
-// from its copy, a structure from its backup.
-func (k NeedKind) rebuilds() bool { return k == PageSet || k == Structure }
+// isZOSMedia reports whether the range recovers a z/OS page set or structure from its
+// backup.
+func (k NeedKind) isZOSMedia() bool { return k == PageSet || k == Structure }
 
 func (d *decider) recovery(from int) Recovery {
 	var r Recovery
-	if from == notKnown {
+	if from == unknownIndex {
 		return r
 	}
 	if from < 0 {
-		r.Missing, r.Needs = 1, 1 // something before all that is known, of which nothing else is known
+		r.Missing, r.Needs = 1, 1 // at least one unknown older segment
 	}
 	for i := max(from, 0); i < len(d.Segments); i++ {
 		if s := &d.Segments[i]; s.holdsEntries() {
-			if _, spared := d.elsewhere(i); spared && !s.State.Readable() {
+			if _, hasCopy := d.otherCopy(i); hasCopy && !s.State.Readable() {
 				continue
 			}
 			r.Needs++
-			d.find(i, &r)
+			d.countSegment(i, &r)
 		}
 	}
 	switch {
@@ -68,8 +68,8 @@ func (d *decider) recovery(from int) Recovery {
 	return r
 }
 
-// find counts where segment i will be.
-func (d *decider) find(i int, r *Recovery) {
+// countSegment adds segment i to r according to where it will be after the plan.
+func (d *decider) countSegment(i int, r *Recovery) {
 	s := &d.Segments[i]
 	_, copied := d.copies[s.ID]
 	stays := !d.verdicts[i].Kind.Goes()
@@ -85,4 +85,19 @@ func (d *decider) find(i int, r *Recovery) {
 	default:
 		r.Missing++
 	}
+}
+
+// Guarantee returns the readiness that the strategy guarantees for each recovery. Only
+// the Readiness fields are set.
+func (s Strategy) Promised /*rename:Promised:Guarantee*/ () Outlook {
+	restart, media, startup := AtOnce, AtOnce, AtOnce // NoStrategy keeps everything
+	switch s {
+	case FastStartup:
+		// Startup recovers a damaged object from its media image, which may be older than
+		// the restart point.
+		media, startup = RestoreFirst, RestoreFirst
+	case Aggressive:
+		restart, media, startup = RestoreFirst, RestoreFirst, RestoreFirst
+	}
+	return Outlook{Recovery{Ready: restart}, Recovery{Ready: media}, Recovery{Ready: startup}}
 }

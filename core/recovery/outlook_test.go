@@ -1,9 +1,10 @@
 package recovery
 
-import "testing"
+import (
+	"testing"
+)
 
-// Each row gives, for the three recoveries, whether it can begin and where
-// what it reads would be: read = on the system + in the store + nowhere.
+// Each case gives the expected restart, media and startup-damage recoveries.
 func TestOutlook(t *testing.T) {
 	conservative := Promise{Strategy: Conservative}
 	fast := Promise{Strategy: FastStartup}
@@ -18,72 +19,86 @@ func TestOutlook(t *testing.T) {
 	tests := []struct {
 		name           string
 		chain          string
-		restart, media int // -1: not known
-		promise        Promise
+		restart, media int // -1 if unknown
+		rule           Promise
 		change         func(*Inventory)
 		want           Outlook
 	}{
 		{"conservative", "sssssc", 4, 2, conservative, nil, Outlook{ready(2), ready(4), ready(4)}},
 		{"conservative, restart is the older", "sssssc", 2, 4, conservative, nil, Outlook{ready(4), ready(2), ready(4)}},
 		{"fast-startup", "sssssc", 4, 2, fast, nil, Outlook{ready(2), restore(2, 2, "2", "3"), restore(2, 2, "2", "3")}},
-		{"fast-startup, in the store already", "sssssc", 4, 2, fast, copies(2, 3), Outlook{ready(2), restore(2, 2, "2", "3"), restore(2, 2, "2", "3")}},
+		{"fast-startup, in the store already", "sssssc", 4, 2, fast, withCopies(2, 3), Outlook{ready(2), restore(2, 2, "2", "3"), restore(2, 2, "2", "3")}},
 		{"fast-startup, both points in one segment", "sssssc", 4, 4, fast, nil, Outlook{ready(2), ready(2), ready(2)}},
 		{"aggressive", "sssssc", 4, 2, aggressive, nil, Outlook{restore(1, 1, "4", "4"), restore(1, 3, "2", "4"), restore(1, 3, "2", "4")}},
-		{"aggressive, points in what is being written", "ssc", 2, 2, aggressive, nil, Outlook{ready(1), ready(1), ready(1)}},
-		{"only the older of both is published", "sssc", -1, -1, conservative, needs(needAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
-		{"of two published ones the older", "sssc", -1, -1, conservative, needs(needAt(Published, 2), needAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
-		{"of two published ones the older, whatever the order", "sssc", -1, -1, conservative, needs(needAt(Published, 1), needAt(Published, 2)), Outlook{ready(3), ready(3), ready(3)}},
-		{"of two units of work the older", "sssc", 3, 3, conservative, needs(needAt(UnitOfWork, 1), needAt(UnitOfWork, 2)), Outlook{ready(3), ready(1), ready(3)}},
-		{"restart and the published one", "sssc", 2, -1, conservative, needs(needAt(Published, 1)), Outlook{ready(2), ready(3), ready(3)}},
-		{"a unit of work is read by a restart", "sssc", 3, 2, conservative, needs(needAt(UnitOfWork, 1)), Outlook{ready(3), ready(2), ready(3)}},
+		{"aggressive, points in the current segment", "ssc", 2, 2, aggressive, nil, Outlook{ready(1), ready(1), ready(1)}},
+		{"only the older of both is published", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
+		{"two published points", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 2), rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
+		{"two published points, reversed", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 1), rangeAt(Published, 2)), Outlook{ready(3), ready(3), ready(3)}},
+		{"two units of work", "sssc", 3, 3, conservative, withRanges(rangeAt(UnitOfWork, 1), rangeAt(UnitOfWork, 2)), Outlook{ready(3), ready(1), ready(3)}},
+		{"restart and the published one", "sssc", 2, -1, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(2), ready(3), ready(3)}},
+		{"a unit of work is read by a restart", "sssc", 3, 2, conservative, withRanges(rangeAt(UnitOfWork, 1)), Outlook{ready(3), ready(2), ready(3)}},
 		{"nothing known", "sssc", -1, -1, conservative, nil, Outlook{}},
 		{"restart alone known", "sssc", 2, -1, conservative, nil, Outlook{Restart: ready(2)}},
 		{"media alone known", "sssc", -1, 2, conservative, nil, Outlook{Rebuild: ready(2)}},
 		{"lost", "sasc", 3, 1, conservative, nil, Outlook{ready(1), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
-		{"lost and in the store", "aasc", 3, 0, fast, copies(0), Outlook{ready(1), impossible(2, 1, 1, "0", "0"), impossible(2, 1, 1, "0", "0")}},
-		{"freed, with a copy", "sfsc", 2, 1, fast, copies(1), Outlook{ready(2), restore(2, 1, "1", "1"), restore(2, 1, "1", "1")}},
+		{"lost and in the store", "aasc", 3, 0, fast, withCopies(0), Outlook{ready(1), impossible(2, 1, 1, "0", "0"), impossible(2, 1, 1, "0", "0")}},
+		{"freed, with a copy", "sfsc", 2, 1, fast, withCopies(1), Outlook{ready(2), restore(2, 1, "1", "1"), restore(2, 1, "1", "1")}},
 		{"partial, no copy", "spsc", 2, 1, fast, nil, Outlook{ready(2), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
-		{"before all that is known", "ssc", 2, 2, conservative, needs(Need{Kind: Media, From: 1}), Outlook{ready(1), impossible(3, 0, 1, "", ""), impossible(3, 0, 1, "", "")}},
+		{"point older than all segments", "ssc", 2, 2, conservative, withRanges(Need{Kind: Media, From: 1}), Outlook{ready(1), impossible(3, 0, 1, "", ""), impossible(3, 0, 1, "", "")}},
 		{"empty and reuse ones are not read", "sercsr", 0, 0, conservative, func(inv *Inventory) { inv.Segments[4].State = Empty }, Outlook{ready(2), ready(2), ready(2)}},
-		{"a hold is no recovery", "sssc", 3, 3, conservative, needs(needAt(Hold, 0)), Outlook{ready(1), ready(1), ready(1)}},
+		{"a hold is not a recovery", "sssc", 3, 3, conservative, withRanges(rangeAt(Hold, 0)), Outlook{ready(1), ready(1), ready(1)}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain)}
 			if test.restart >= 0 {
-				inv.Needs = append(inv.Needs, needAt(Restart, test.restart))
+				inv.Needs = append(inv.Needs, rangeAt(Restart, test.restart))
 			}
 			if test.media >= 0 {
-				inv.Needs = append(inv.Needs, needAt(Media, test.media))
+				inv.Needs = append(inv.Needs, rangeAt(Media, test.media))
 			}
 			if test.change != nil {
 				test.change(&inv)
 			}
-			got := Decide([]Inventory{inv}, test.promise).Managers[0].Outlook
+			got := Decide([]Inventory{inv}, test.rule).Managers[0].Outlook
 			for _, c := range []struct {
-				what      string
+				name      string
 				got, want Recovery
 			}{
 				{"restart", got.Restart, test.want.Restart},
-				{"rebuild", got.Rebuild, test.want.Rebuild},
+				{"media", got.Rebuild, test.want.Rebuild},
 				{"start-up damage", got.StartUpDamage, test.want.StartUpDamage},
 			} {
 				if c.got != c.want {
-					t.Errorf("%s:\n got %+v\nwant %+v", c.what, c.got, c.want)
+					t.Errorf("%s:\n got %+v\nwant %+v", c.name, c.got, c.want)
 				}
 			}
 		})
 	}
 }
 
-// What a strategy promises is what a sound chain gives when the media point
-// is the older one.
-func TestPromisedIsKept(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Needs: []Need{needAt(Restart, 4), needAt(Media, 2)}}
+// With a healthy chain and an older media recovery point, the outlook equals the
+// guarantee.
+func TestOutlookMatchesGuarantee(t *testing.T) {
+	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Needs: []Need{rangeAt(Restart, 4), rangeAt(Media, 2)}}
 	for _, strategy := range []Strategy{Conservative, FastStartup, Aggressive} {
 		got, want := Decide([]Inventory{inv}, Promise{Strategy: strategy}).Managers[0].Outlook, strategy.Promised()
 		if got.Restart.Ready != want.Restart.Ready || got.Rebuild.Ready != want.Rebuild.Ready || got.StartUpDamage.Ready != want.StartUpDamage.Ready {
-			t.Errorf("%s promises %+v and gives %+v", strategy, want, got)
+			t.Errorf("%s guarantees %+v, got %+v", strategy, want, got)
+		}
+	}
+}
+
+func TestGuarantee(t *testing.T) {
+	now, first := AtOnce, RestoreFirst
+	for strategy, want := range map[Strategy][3]Readiness{
+		Conservative: {now, now, now},
+		FastStartup:  {now, first, first},
+		Aggressive:   {first, first, first},
+	} {
+		o := strategy.Promised()
+		if got := [3]Readiness{o.Restart.Ready, o.Rebuild.Ready, o.StartUpDamage.Ready}; got != want {
+			t.Errorf("%s guarantees %v, want %v", strategy, got, want)
 		}
 	}
 }

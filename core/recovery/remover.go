@@ -2,58 +2,61 @@ package recovery
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// leaveToManager leaves what would go to the queue manager where that removes
-// the pieces itself: no strategy changes anything about it. Where it waits for
-// word that they are archived, all that are complete and not yet reported are
-// to be archived, needed or not: they go as soon as they are superfluous. Those
-// that the promise or the site keeps beyond that are copied and not reported.
+// leaveToManager adjusts the verdicts if the queue manager removes segments itself. mqhk
+// then deletes nothing, whatever the strategy.
 //
-// It knows of a restart and of media recovery, and of nothing else that the site
-// needs the log for: of that a copy is to be made, since it may remove the piece
-// at any time. That it was told of one as archived is no copy.
+// If the queue manager waits for archive notifications, every complete segment that has
+// not been reported is archived, needed or not, so that it can be removed as soon as it
+// is superfluous. Segments that the rule or the site still wants are copied but not
+// reported.
+//
+// The queue manager considers only restart and media recovery, so it may remove a segment
+// that the site needs for another reason. Such a segment is copied, even if it was
+// already reported as archived.
 func (d *decider) leaveToManager() {
 	if d.Remover == ByHousekeeper {
 		return
 	}
-	unknown := d.reasonsFrom(d.unknownToManager)
-	var wanted *Verdict // what the needs of the site say of segment i
-	complete := d.complete()
-	unreported := d.unreported()
+	siteRuns := d.verdictRuns(d.siteCopyVerdict)
+	var siteVerdict *Verdict // set if the site needs segment i
+	complete := d.firstIncomplete()
+	delayReason := d.notifyDelay()
 	for i := range d.Segments {
-		for len(unknown) > 0 && unknown[0].from <= i {
-			wanted, unknown = &unknown[0].verdict, unknown[1:]
+		for len(siteRuns) > 0 && siteRuns[0].from <= i {
+			siteVerdict, siteRuns = &siteRuns[0].verdict, siteRuns[1:]
 		}
 		s, v := &d.Segments[i], &d.verdicts[i]
 		if v.Kind.Goes() || v.Kind == HoldBack && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
-			*v = Verdict{Keep, "queue-manager-removes", "no recovery needs it; the queue manager removes or reuses it itself"}
-			if i >= d.needed {
-				v.Why = "a rebuild needs it; the queue manager removes or reuses it itself once nothing does"
+			*v = Verdict{Keep, "queue-manager-removes", "not needed for recovery; the queue manager removes or reuses it"}
+			if i >= d.firstNeeded {
+				v.Why = "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"
 			}
 		}
 		_, copied := d.copies[s.ID]
 		switch {
 		case d.blocked != nil || i >= d.current || s.State != Online && s.State != Saved:
 		case d.Remover == OnceReported && s.State == Online:
-			*v = Verdict{Archive, notArchived, "the queue manager waits for word that it is archived, and keeps it until then"}
-			if held, ok := unreported(i); ok {
-				*v = onlyCopied(held, copied)
+			*v = Verdict{Archive, notArchived, "the queue manager keeps it until it is reported as archived"}
+			if held, ok := delayReason(i); ok {
+				*v = copyOnly(held, copied)
 			}
-		case wanted != nil && !copied && i < complete:
-			*v = *wanted
+		case siteVerdict != nil && !copied && i < complete:
+			*v = *siteVerdict
 		}
 	}
-	d.limitReports()
+	d.limitNotifications()
 }
 
-// complete is the index of the first segment that may still be written to. Where
-// only the error log tells the restart point nothing tells which one is written,
-// but that it is none before that point.
-func (d *decider) complete() int {
+// firstIncomplete returns the index of the first segment that may still be written to. If
+// the restart point comes from the error log, only the segments before it are known to be
+// complete.
+func (d *decider) firstIncomplete() int {
 	complete := d.current
 	for _, need := range d.Needs {
 		if need.Kind == Restart && need.Logged {
@@ -63,61 +66,140 @@ func (d *decider) complete() int {
 	return complete
 }
 
-// unknownToManager words why segment i is to be copied: what needs it, of which
-// the queue manager knows nothing.
-func (d *decider) unknownToManager(i int) (Verdict, bool) {
-	covering := d.covering(i, NeedKind.ofSite)
+// siteCopyVerdict returns an Archive verdict if the site needs segment i for a reason
+// that the queue manager is unaware of.
+func (d *decider) siteCopyVerdict(i int) (Verdict, bool) {
+	covering := d.covering(i, NeedKind.isSiteDefined)
 	var needs []string
 	for kind := Restart; kind <= Hold; kind++ {
 		if need, ok := covering[kind]; ok {
 			needs = append(needs, cmp.Or(need.Source, "the "+need.describe()))
 		}
 	}
-	return Verdict{Archive, "not-kept", "needed by " + strings.Join(needs, " and ") + ", and in no store; the queue manager knows nothing of that, and removes or reuses it itself"}, len(needs) > 0
+	return Verdict{Archive, "not-kept", "needed by " + strings.Join(needs, " and ") + " and not in a store; the queue manager may remove or reuse it at any time"}, len(needs) > 0
 }
 
-// ofSite tells whether the site needs the range for something of which a queue
-// manager that removes pieces itself knows nothing.
-func (k NeedKind) ofSite() bool {
+// isSiteDefined reports whether ranges of this kind are unknown to the queue manager.
+func (k NeedKind) isSiteDefined() bool {
 	return k == DataBackup || k == RecoverySet || k == Replay || k == Hold
 }
 
-// ToReport tells whether the queue manager waits for word that segment i is
-// archived. Of others that are to be archived it has had word, or wants none.
-func (m ManagerDecision) ToReport(i int) bool {
+// ShouldNotify reports whether segment i is to be reported to the queue manager as
+// archived. Other segments with an Archive verdict are only copied.
+func (m ManagerDecision) ToReport /*rename:ToReport:ShouldNotify*/ (i int) bool {
 	return m.Verdicts[i].Kind == Archive && m.Verdicts[i].Reason == notArchived && m.Inventory.Remover == OnceReported && m.Inventory.Segments[i].State == Online
 }
 
-// onlyReport keeps all that would go by a promise that is weaker than the
-// platform bears.
-func (d *decider) onlyReport() {
-	if d.Weakest == NoStrategy || d.promise.Strategy <= d.Weakest {
+// applyReportOnly cancels all deletions if the strategy is weaker than the platform
+// supports.
+func (d *decider) applyReportOnly() {
+	if d.Weakest == NoStrategy || d.rule.Strategy <= d.Weakest {
 		return
 	}
 	count := 0
 	for i := range d.verdicts {
 		if d.verdicts[i].Kind.Goes() {
-			d.verdicts[i] = Verdict{HoldBack, string(finding.ReportOnly), "would go under " + d.promise.Strategy.String() + ", which is only reported here"}
+			d.verdicts[i] = Verdict{HoldBack, string(finding.ReportOnly), "would be deleted under " + d.rule.Strategy.String() + ", which is report-only here"}
 			count++
 		}
 	}
 	if d.Remover == ByHousekeeper {
 		d.findings = append(d.findings, finding.New(finding.ReportOnly,
-			"%s: %s would let %d segments go; it is only reported, since all that a restart reads must be on the system of a running queue manager: without it the next start fails",
-			d.QueueManager, d.promise.Strategy, count))
+			"%s: %s would delete %d segments, but is report-only: a running queue manager "+
+				"needs its whole restart range on the system, or its next start fails",
+			d.QueueManager, d.rule.Strategy, count))
 	}
 }
 
-// checkTrust fails where a recovery point is told by an error log alone and the
-// promise does not trust it.
+// checkTrust blocks deletion if a recovery point comes only from the error log and the
+// rule does not trust the error log.
 func (d *decider) checkTrust() {
-	if d.promise.TrustErrorLog {
+	if d.rule.TrustErrorLog {
 		return
 	}
 	for _, need := range d.Needs {
 		if need.Logged {
-			d.fail(finding.ErrorLogNotTrusted, "%s: only the error log tells the %s (%s), and the task does not say trust_error_log = true", d.QueueManager, need.describe(), need.Source)
+			d.fail(finding.ErrorLogNotTrusted, "%s: the %s (%s) is known only from the error log, and the task does not set trust_error_log = true", d.QueueManager, need.describe(), need.Source)
 			return
 		}
+	}
+}
+
+// notArchived is the verdict reason of segments to report to the queue manager.
+const notArchived = "not-archived"
+
+// notifyDelay returns a function that explains why segment i must not be reported as
+// archived yet. With LogManagement=Archive the queue manager may remove a segment as soon
+// as SET LOG reports it, so a notification is equivalent to a delete. Holds, replays and
+// the rule's counts and ages therefore apply to it. A data backup does not, because a
+// copy is enough.
+func (d *decider) notifyDelay() func(i int) (Verdict, bool) {
+	margin, newest := len(d.Segments), d.stepBack(len(d.Segments), d.rule.KeepNewest)
+	if d.rule.Margin > 0 {
+		margin = d.stepBack(max(d.cut, 0), d.rule.Margin)
+	}
+	hold, holdFrom := d.earliest(Hold)
+	replay, replayFrom := d.earliest(Replay)
+	return func(i int) (Verdict, bool) {
+		switch {
+		case i >= holdFrom:
+			return Verdict{HoldBack, string(finding.OnHold), "held: " + hold.Source}, true
+		case i >= replayFrom:
+			return Verdict{Keep, "needed-" + Replay.String(), "needed by " + cmp.Or(replay.Source, "the "+replay.describe())}, true
+		case i >= margin:
+			return Verdict{Keep, "margin", fmt.Sprintf("within the margin of %d kept beyond the needed range, or newer", d.rule.Margin)}, true
+		case i >= newest:
+			return Verdict{Keep, "keep-newest", fmt.Sprintf("one of the %d newest", d.rule.KeepNewest)}, true
+		case d.tooYoung(&d.Segments[i]):
+			return Verdict{Keep, "min-age", fmt.Sprintf("not known to have been unneeded for %s", d.rule.MinAge)}, true
+		}
+		return Verdict{}, false
+	}
+}
+
+// earliest returns the oldest range of a kind and the index of its first segment, or
+// len(d.Segments) if there is none.
+func (d *decider) earliest(kind NeedKind) (Need, int) {
+	var earliest Need
+	from := len(d.Segments)
+	for _, need := range d.Needs {
+		if at := max(d.index(need.From), 0); need.Kind == kind && at < from {
+			earliest, from = need, at
+		}
+	}
+	return earliest, from
+}
+
+// copyOnly returns the verdict of a segment whose notification is delayed. It is archived
+// unless a copy already exists.
+func copyOnly(verdict Verdict, copied bool) Verdict {
+	if copied {
+		verdict.Why += "; not yet reported to the queue manager as archived"
+		return verdict
+	}
+	verdict.Why += "; copied, but not yet reported to the queue manager as archived"
+	verdict.Kind = Archive
+	return verdict
+}
+
+// limitNotifications limits the notifications in one run to the oldest MaxDeletes.
+func (d *decider) limitNotifications() {
+	limit := d.rule.MaxDeletes
+	if d.Remover != OnceReported || limit <= 0 {
+		return
+	}
+	count := 0
+	for i, v := range d.verdicts {
+		if v.Kind != Archive || v.Reason != notArchived {
+			continue
+		}
+		if count++; count > limit {
+			_, copied := d.copies[d.Segments[i].ID]
+			d.verdicts[i] = copyOnly(Verdict{HoldBack, string(finding.LimitReached), fmt.Sprintf("not among the oldest %d", limit)}, copied)
+		}
+	}
+	if count > limit {
+		d.findings = append(d.findings, finding.New(finding.LimitReached,
+			"%s: the queue manager is waiting for %d segments to be archived; this run reports the oldest %d", d.QueueManager, count, limit))
 	}
 }

@@ -1,11 +1,14 @@
 package recovery
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
 )
 
-func TestWords(t *testing.T) {
+func TestEnumNamesRoundTrip(t *testing.T) {
 	for s := StateUnknown; s <= Absent; s++ {
 		if s.String() == "" || ParseState(s.String()) != s {
 			t.Errorf("state %d: %q", s, s)
@@ -38,24 +41,24 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// What is out of range or in no list is the careful one of each kind.
-func TestUnknownWords(t *testing.T) {
-	if s := State(200).String(); s != "unknown" || ParseState("gesichert") != StateUnknown || State(len(stateWords)).String() != "unknown" {
+// Unknown names and out-of-range values map to the safe default.
+func TestUnknownEnumNames(t *testing.T) {
+	if s := State(200).String(); s != "unknown" || ParseState("gesichert") != StateUnknown || State(len(stateNames)).String() != "unknown" {
 		t.Error(s)
 	}
-	if s := NeedKind(200).String(); s != "unknown" || ParseNeedKind("x") != NeedUnknown || NeedKind(len(needWords)).String() != "unknown" {
+	if s := NeedKind(200).String(); s != "unknown" || ParseNeedKind("x") != NeedUnknown || NeedKind(len(rangeKindNames)).String() != "unknown" {
 		t.Error(s)
 	}
-	if s := VerdictKind(200).String(); s != "keep" || ParseVerdictKind("x") != Keep || VerdictKind(len(verdictWords)).String() != "keep" {
+	if s := VerdictKind(200).String(); s != "keep" || ParseVerdictKind("x") != Keep || VerdictKind(len(verdictNames)).String() != "keep" {
 		t.Error(s)
 	}
-	if s := Readiness(200).String(); s != "unknown" || ParseReadiness("x") != ReadinessUnknown || Readiness(len(readinessWords)).String() != "unknown" {
+	if s := Readiness(200).String(); s != "unknown" || ParseReadiness("x") != ReadinessUnknown || Readiness(len(readinessNames)).String() != "unknown" {
 		t.Error(s)
 	}
-	if s := Unsaved(200).String(); s != "hold" || Unsaved(len(unsavedWords)).String() != "hold" {
+	if s := Unsaved(200).String(); s != "hold" || Unsaved(len(unsavedNames)).String() != "hold" {
 		t.Error(s)
 	}
-	if s := Strategy(200).String(); s != "" || Strategy(len(strategyWords)).String() != "" {
+	if s := Strategy(200).String(); s != "" || Strategy(len(strategyNames)).String() != "" {
 		t.Error(s)
 	}
 	for _, word := range []string{"", "Conservative", "fast"} {
@@ -77,8 +80,8 @@ func TestSegmentIDString(t *testing.T) {
 	}
 }
 
-// The verdicts say in words what keeps a segment, with every point that does.
-func TestReasons(t *testing.T) {
+// A verdict names every recovery point that keeps the segment.
+func TestVerdictReasons(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Needs: []Need{
 		{Kind: Media, From: 25, Name: "1", Entry: "2026-05-02 00:10:00", Source: "AMQ7462"},
 		{Kind: Restart, From: 45, Source: "AMQ7460"},
@@ -86,12 +89,12 @@ func TestReasons(t *testing.T) {
 	}}
 	got := Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Managers[0].Verdicts
 	want := []Verdict{
-		{Delete, "not-needed", "no recovery needs it, and it is saved"},
-		{Keep, "needed-media", "needed from the media point in 1 on"},
-		{Keep, "needed-media", "needed from the media point in 1 on"},
-		{Keep, "needed-restart", "needed from the restart point and the media point in 1 on"},
-		{Keep, "needed-restart", "needed from the restart point and the media point in 1 and the unit-of-work point on"},
-		{Keep, "current", "is being written"},
+		{Delete, "not-needed", "not needed for recovery and already saved"},
+		{Keep, "needed-media", "needed by the media point in 1"},
+		{Keep, "needed-media", "needed by the media point in 1"},
+		{Keep, "needed-restart", "needed by the restart point and the media point in 1"},
+		{Keep, "needed-restart", "needed by the restart point and the media point in 1 and the unit-of-work point"},
+		{Keep, "current", "currently being written"},
 	}
 	for i := range want {
 		if got[i] != want[i] {
@@ -100,28 +103,26 @@ func TestReasons(t *testing.T) {
 	}
 }
 
-// Of several needs of one kind the oldest is named.
-func TestReasonNamesTheOldest(t *testing.T) {
+func TestReasonNamesOldestRange(t *testing.T) {
 	for _, order := range [][]Need{
 		{{Kind: Media, From: 25, Name: "1"}, {Kind: Media, From: 35, Name: "2"}},
 		{{Kind: Media, From: 35, Name: "2"}, {Kind: Media, From: 25, Name: "1"}},
 	} {
-		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssssc"), Needs: append(order, needAt(Restart, 3))}
+		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssssc"), Needs: append(order, rangeAt(Restart, 3))}
 		got := Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Managers[0].Verdicts
-		if got[2].Why != "needed from the media point in 1 on" {
+		if got[2].Why != "needed by the media point in 1" {
 			t.Error(got[2].Why)
 		}
 	}
 }
 
-// What is missing is reported with the oldest point that needs it, whatever
-// the order of the points; holds are none.
-func TestMissingNamesTheOldestPoint(t *testing.T) {
+// The order of the ranges does not matter, and holds are ignored.
+func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 	media := Need{Kind: Media, From: 15, Name: "0", Entry: "2026-05-02 00:10:00", Source: "AMQ7462"}
 	published := Need{Kind: Published, From: 15, Source: "AMQJRNINF"}
 	before := Need{Kind: Media, From: 1, Entry: "2026-05-01 00:10:00", Source: "AMQ7462"}
 	restart, hold := Need{Kind: Restart, From: 35, Source: "AMQ7460"}, Need{Kind: Hold, From: 1, Source: "hold 7"}
-	lost := "LIB/1 is needed by the media recovery point 0 at 2026-05-02 00:10:00 (AMQ7462), neither on the system nor in a store"
+	lost := "LIB/1 is needed by the media recovery point 0 at 2026-05-02 00:10:00 (AMQ7462), but neither on the system nor in a store"
 	tests := []struct {
 		needs []Need
 		want  string
@@ -147,14 +148,13 @@ func TestMissingNamesTheOldestPoint(t *testing.T) {
 	}
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Needs: []Need{restart}}
 	found := Decide([]Inventory{inv}, Promise{Strategy: FastStartup}).Findings
-	if len(found) != 1 || !strings.Contains(found[0].Text, "LIB/1 is needed by a recovery point that is not known, neither on") {
+	if len(found) != 1 || !strings.Contains(found[0].Text, "LIB/1 is needed by an unknown recovery point, but neither on") {
 		t.Errorf("%+v", found)
 	}
 }
 
-// What is missing is told with the needs that read it, of them those of the
-// promise that is broken, and with what fails then.
-func TestMissingNamesWhoReadsIt(t *testing.T) {
+// The finding names the affected ranges and the recoveries that would fail.
+func TestMissingSegmentNamesImpact(t *testing.T) {
 	restart := Need{Kind: Restart, From: 35, Name: "2", Source: "RECLOG"}
 	media := Need{Kind: Media, From: 15, Name: "0", Source: "MEDIALOG"}
 	backup := Need{Kind: DataBackup, From: 15, Name: "0", Source: "note 17"}
@@ -168,23 +168,23 @@ func TestMissingNamesWhoReadsIt(t *testing.T) {
 		want     string
 	}{
 		{"the restart range is only in the store", "ssasc", []Need{media, restart}, FastStartup, []int{2},
-			"LIB/2 is needed by the restart point 2 (RECLOG) only in the store, but fast-startup promises the recovery without a restore: the next start of the queue manager fails"},
-		{"under conservative both are promised", "ssasc", []Need{media, restart}, Conservative, []int{2},
-			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG) only in the store, but conservative promises the recovery without a restore: the next start of the queue manager fails, and a rebuild of a damaged object fails"},
-		{"only a rebuild reads it", "sassc", []Need{media, restart}, Conservative, []int{1},
-			"LIB/1 is needed by the media recovery point 0 (MEDIALOG) only in the store, but conservative promises the recovery without a restore: a rebuild of a damaged object fails"},
+			"LIB/2 is needed by the restart point 2 (RECLOG), but only in a store, although fast-startup guarantees recovery without a restore: the next start of the queue manager would fail"},
+		{"conservative guarantees both", "ssasc", []Need{media, restart}, Conservative, []int{2},
+			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), but only in a store, although conservative guarantees recovery without a restore: the next start of the queue manager would fail, and media recovery would fail"},
+		{"only media recovery reads it", "sassc", []Need{media, restart}, Conservative, []int{1},
+			"LIB/1 is needed by the media recovery point 0 (MEDIALOG), but only in a store, although conservative guarantees recovery without a restore: media recovery would fail"},
 		{"a backup reads it", "asssc", []Need{backup, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
-			"LIB/0 is needed by the data-backup recovery point 0 (note 17), neither on the system nor in a store: the backup can't be rolled forward"},
+			"LIB/0 is needed by the data-backup recovery point 0 (note 17), but neither on the system nor in a store: the backup could not be rolled forward"},
 		{"a backup and a replay read it", "sassc", []Need{backup, replay, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
-			"LIB/1 is needed by the data-backup recovery point 0 (note 17) and the replay recovery point 1 (note 18), neither on the system nor in a store: the backup can't be rolled forward, and the other queue manager can't be brought up to date"},
-		{"not whole", "sspsc", []Need{media, restart}, FastStartup, nil,
-			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), on the system but partial, and not in a store: the next start of the queue manager fails, and a rebuild of a damaged object fails"},
-		{"in the store, as promised", "sassc", []Need{media, restart}, FastStartup, []int{1},
-			"LIB/1 is in the store, to restore before a recovery that reads from the media recovery point 0 (MEDIALOG)"},
+			"LIB/1 is needed by the data-backup recovery point 0 (note 17) and the replay recovery point 1 (note 18), but neither on the system nor in a store: the backup could not be rolled forward, and the backup queue manager could not be brought up to date"},
+		{"incomplete", "sspsc", []Need{media, restart}, FastStartup, nil,
+			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), but partial on the system and not in a store: the next start of the queue manager would fail, and media recovery would fail"},
+		{"in the store, as the strategy allows", "sassc", []Need{media, restart}, FastStartup, []int{1},
+			"LIB/1 is in a store and must be restored before a recovery from the media recovery point 0 (MEDIALOG)"},
 	}
 	for _, test := range tests {
 		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Needs: test.needs}
-		copies(test.copied...)(&inv)
+		withCopies(test.copied...)(&inv)
 		found := Decide([]Inventory{inv}, Promise{Strategy: test.strategy, Unsaved: DeleteUnsaved}).Findings
 		if len(found) != 1 || found[0].Text != "QM: "+test.want {
 			t.Errorf("%s:\n got %+v\nwant %s", test.name, found, test.want)
@@ -192,11 +192,32 @@ func TestMissingNamesWhoReadsIt(t *testing.T) {
 	}
 }
 
-// What waits behind a held segment names the first one that is held.
-func TestBehindNamesTheFirst(t *testing.T) {
-	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ossosc"), Needs: []Need{needAt(Restart, 5), needAt(Media, 5)}}
+func TestExtentCodes(t *testing.T) {
+	for _, test := range []struct {
+		chain  string
+		copied []int
+		want   finding.Code
+	}{
+		{"sassc", nil, finding.ExtentMissing},
+		{"spssc", nil, finding.ExtentUnreadable},
+		{"sassc", []int{1}, finding.ExtentArchived},
+	} {
+		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Needs: []Need{rangeAt(Restart, 3), rangeAt(Media, 1)}}
+		for i := range inv.Segments {
+			inv.Segments[i].ID = SegmentID{QueueManager: "QM", Name: fmt.Sprintf("S%07d.LOG", i)}
+		}
+		withCopies(test.copied...)(&inv)
+		found := Decide([]Inventory{inv}, Promise{Strategy: FastStartup}).Findings
+		if len(found) != 1 || found[0].Code != test.want {
+			t.Errorf("%s: got %+v, want %s", test.chain, found, test.want)
+		}
+	}
+}
+
+func TestBlockedByNamesOldestHeldSegment(t *testing.T) {
+	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ossosc"), Needs: []Need{rangeAt(Restart, 5), rangeAt(Media, 5)}}
 	for i, v := range Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Managers[0].Verdicts[1:5] {
-		if want := "waits behind LIB/0: segments go oldest first"; i != 2 && v.Why != want {
+		if want := "blocked by LIB/0: segments are deleted oldest first"; i != 2 && v.Why != want {
 			t.Errorf("segment %d: %s", i+1, v.Why)
 		}
 	}

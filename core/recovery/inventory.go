@@ -1,0 +1,242 @@
+package recovery
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// SegmentID identifies a journal receiver, log extent or log data set. Library is set
+// only on IBM i.
+type SegmentID struct{ QueueManager, Library, Name string }
+
+// String returns LIBRARY/NAME, or NAME if there is no library.
+func (id SegmentID) String() string {
+	if id.Library == "" {
+		return id.Name
+	}
+	return id.Library + "/" + id.Name
+}
+
+// Position is a location in a queue manager's log. Positions are comparable only within
+// one inventory.
+type Position uint64
+
+// State is the state of a segment on the system.
+type State uint8
+
+// Segment states. A segment in the zero state, StateUnknown, is never deleted.
+const (
+	StateUnknown State = iota
+	Current            // being written: attached receiver, current extent
+	Online             // complete and not saved since
+	Saved              // complete and saved by the site since
+	Freed              // saved with its storage freed; the entries are not on the system
+	Partial            // incomplete, for example restored from a save taken while it was attached
+	Empty              // never written
+	Reuse              // kept by the queue manager for reuse, without log data
+	Absent             // not on the system: a gap, or older than all listed segments
+)
+
+var stateNames = [...]string{"unknown", "current", "online", "saved", "freed", "partial", "empty", "reuse", "absent"}
+
+// String returns the state's lower-case name.
+func (s State) String() string {
+	if int(s) < len(stateNames) {
+		return stateNames[s]
+	}
+	return stateNames[StateUnknown]
+}
+
+// ParseState is the inverse of [State.String]. It returns StateUnknown for an unknown
+// name.
+func ParseState(name string) State {
+	for i, w := range stateNames {
+		if w == name {
+			return State(i)
+		}
+	}
+	return StateUnknown
+}
+
+// Readable reports whether a recovery can read all of the segment's entries on the
+// system.
+func (s State) Readable() bool { return s == Current || s == Online || s == Saved }
+
+// Segment is one receiver, extent or log data set. Copies of the same entries are
+// adjacent in an inventory and have the same From and To.
+type Segment struct {
+	ID                                                  SegmentID
+	From, To                                            Position // first and last entry
+	Bytes                                               int64    // size on the system; 0 when unknown or absent
+	State                                               State
+	Opened                                              string // time of the first entry on the system's clock; for display only
+	Fingerprint                                         string // must be unchanged at deletion: attach time, size, inode
+	Pin                                                 string // why the platform still needs it, such as a lagging remote journal; usually empty
+	Unneeded/*rename:Unneeded:UnneededSince*/ time.Time // when it was first observed to be unneeded; if zero, any MinAge keeps it
+}
+
+// RangeKind is the purpose of a [RequiredRange].
+type NeedKind /*rename:NeedKind:RangeKind*/ uint8
+
+// Range kinds. Published is the older of the restart and media recovery points, which is
+// all that AMQJRNINF reports.
+const (
+	NeedUnknown/*rename:NeedUnknown:RangeUnknown*/ NeedKind = iota
+	Restart
+	Media
+	Published
+	UnitOfWork
+	PageSet
+	Structure
+	DataBackup
+	RecoverySet
+	Replay
+	Hold
+)
+
+var rangeKindNames = [...]string{"unknown", "restart", "media", "published", "unit-of-work", "page-set", "structure", "data-backup", "recovery-set", "replay", "hold"}
+
+// String returns the kind's name.
+func (k NeedKind) String() string {
+	if int(k) < len(rangeKindNames) {
+		return rangeKindNames[k]
+	}
+	return rangeKindNames[NeedUnknown]
+}
+
+// ParseRangeKind is the inverse of [RangeKind.String]. It returns RangeUnknown for an
+// unknown name.
+func ParseNeedKind /*rename:ParseNeedKind:ParseRangeKind*/ (name string) NeedKind {
+	for i, w := range rangeKindNames {
+		if w == name {
+			return NeedKind(i)
+		}
+	}
+	return NeedUnknown
+}
+
+// RequiredRange is a part of the log that a recovery or a hold needs. It extends from
+// From to the newest entry.
+type Need /*rename:Need:RequiredRange*/ struct {
+	Kind                                      NeedKind
+	From                                      Position // 0 if older than all known segments
+	Name                                      string   // the first segment, if MQ named it
+	Entry                                     string   // time of the oldest entry, as MQ reported it
+	Source                                    string   // where to verify it: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
+	Logged/*rename:Logged:FromErrorLog*/ bool // known only from the error log; requires RetentionRule.TrustErrorLog
+}
+
+// Copy describes a copy of a segment in a store, according to its manifest.
+type Copy struct {
+	Segment        SegmentID
+	Store          string
+	Opened, Closed string // attach and detach time on the system's clock
+	From, To       string // first and last entry in the platform's numbering; empty if unknown
+	Bytes          int64
+	SHA256         string
+	Incarnation    string // incarnation of the log when it was copied; empty if unknown
+	Verified       bool   // read back and compared; unverified copies are ignored
+}
+
+// Remover says who removes the segments of a log.
+type Remover uint8
+
+// Removers. The zero value is ByHousekeeper: segments remain until mqhk or an operator
+// deletes them.
+const (
+	ByHousekeeper Remover = iota
+	ByManager             // only the queue manager removes or reuses them (LogManagement=Automatic, REPLICATED)
+	OnceReported          /*rename:OnceReported:ByManagerOnceArchived*/ // likewise, but only after they are reported as archived (LogManagement=Archive)
+)
+
+// Inventory is a snapshot of one queue manager's log, built by the packages under
+// core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
+type Inventory struct {
+	QueueManager                                       string
+	Incarnation                                        string    // identifies the log; recovery points never move back within one incarnation
+	Observed                                           time.Time // time of the snapshot; ages are relative to it
+	Ordered                                            bool      // segments must be deleted oldest first (journal receivers)
+	Remover                                            Remover
+	Weakest/*rename:Weakest:WeakestStrategy*/ Strategy // weaker strategies are report-only; NoStrategy allows all
+	Segments                                           []Segment
+	Needs/*rename:Needs:Required*/ []Need
+	Copies                                         []Copy
+	Open/*rename:Open:Findings*/ []finding.Finding // problems found while observing; a critical one blocks deletion
+}
+
+// RetentionRule holds the settings of a task that determine which segments are kept.
+type Promise /*rename:Promise:RetentionRule*/ struct {
+	Strategy   Strategy
+	Margin     int           // extra segments kept before the oldest needed one
+	KeepNewest int           // newest segments that are always kept, including the current one
+	MinAge     time.Duration // how long a segment must have been unneeded
+	Unsaved    Unsaved       // handling of unneeded segments that were never saved
+	MaxDeletes int           // maximum deletions per run; 0 means no limit
+	MaxPercent int           // maximum percentage of the segments on the system deleted per run; 0 means no limit
+	// TrustErrorLog accepts recovery points that are known only from the error log.
+	TrustErrorLog bool
+}
+
+// Strategy says which recoveries must work without a restore.
+type Strategy uint8
+
+// Strategies. The zero value keeps everything.
+const (
+	NoStrategy   Strategy = iota
+	Conservative          // restart and media recovery: keep from the oldest recovery point
+	FastStartup           // restart only: keep from the restart point, archive the rest
+	Aggressive            // neither: keep only the current segment, archive the rest
+)
+
+var strategyNames = [...]string{"", "conservative", "fast-startup", "aggressive"}
+
+// String returns the name used in policies.
+func (s Strategy) String() string {
+	if int(s) < len(strategyNames) {
+		return strategyNames[s]
+	}
+	return ""
+}
+
+// ParseStrategy parses a strategy name from a policy.
+func ParseStrategy(name string) (Strategy, error) {
+	for i, w := range strategyNames {
+		if i > 0 && w == name {
+			return Strategy(i), nil
+		}
+	}
+	return NoStrategy, fmt.Errorf("unknown strategy %q; use conservative, fast-startup or aggressive", name)
+}
+
+// Unsaved says how to handle an unneeded segment that was never saved.
+type Unsaved uint8
+
+// HoldUnsaved keeps the segment until the site saves it, SaveUnsaved archives it before
+// deletion, and DeleteUnsaved deletes it without a copy.
+const (
+	HoldUnsaved Unsaved = iota
+	SaveUnsaved
+	DeleteUnsaved
+)
+
+var unsavedNames = [...]string{"hold", "save", "delete"}
+
+// String returns the name used in policies.
+func (u Unsaved) String() string {
+	if int(u) < len(unsavedNames) {
+		return unsavedNames[u]
+	}
+	return unsavedNames[HoldUnsaved]
+}
+
+// ParseUnsaved parses the unsaved setting of a policy.
+func ParseUnsaved(name string) (Unsaved, error) {
+	for i, w := range unsavedNames {
+		if w == name {
+			return Unsaved(i), nil
+		}
+	}
+	return HoldUnsaved, fmt.Errorf("invalid value %q for unsaved; use hold, save or delete", name)
+}

@@ -1,0 +1,335 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// checkNeeded verifies the segments that any recovery reads. Each must be readable on the
+// system or in a store, and a store is not enough if the strategy guarantees that
+// recovery without a restore.
+func (d *decider) checkNeeded() {
+	var unreadable, restore, archived span
+	lost := span{atLeast: true}
+	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
+		s := d.Segments[i]
+		if !s.holdsEntries() || s.State.Readable() {
+			continue
+		}
+		if _, hasCopy := d.otherCopy(i); hasCopy {
+			continue
+		}
+		_, copied := d.copies[s.ID]
+		group := &unreadable
+		switch {
+		case copied && i >= d.firstGuaranteed:
+			group = &restore
+		case copied:
+			group = &archived
+		case s.State == Absent:
+			group = &lost
+		}
+		group.add(s)
+		group.end = i
+	}
+	anyRecovery := func(kind NeedKind) bool { return kind != Hold }
+	guaranteed := func(kind NeedKind) bool { return kind != Hold && d.rule.Strategy.keepsOnSystem(kind) }
+	if lost.count > 0 && !d.copiesUnknown {
+		needs, impact := d.describeReaders(lost.end, anyRecovery)
+		d.fail(d.codes.missing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, needs, impact)
+	}
+	if unreadable.count > 0 {
+		needs, impact := d.describeReaders(unreadable.end, anyRecovery)
+		d.fail(d.codes.unreadable, "%s: %s needed by %s, but %s on the system and not in a store: %s",
+			d.QueueManager, unreadable, needs, unreadable.state, impact)
+	}
+	if restore.count > 0 {
+		needs, impact := d.describeReaders(restore.end, guaranteed)
+		d.fail(finding.RestoreRequired, "%s: %s needed by %s, but only in a store, although %s guarantees recovery without a restore: %s",
+			d.QueueManager, restore, needs, d.rule.Strategy, impact)
+	}
+	if archived.count > 0 {
+		needs, _ := d.describeReaders(archived.end, anyRecovery)
+		d.findings = append(d.findings, finding.New(d.codes.archived,
+			"%s: %s in a store and must be restored before a recovery from %s", d.QueueManager, archived, needs))
+	}
+}
+
+// describeReaders describes the ranges that include segment i, one per kind, and the
+// recoveries that fail without it. The published point is omitted if the restart or media
+// recovery point is listed.
+func (d *decider) describeReaders(i int, wanted func(NeedKind) bool) (needs, impact string) {
+	covering := d.covering(i, wanted)
+	_, restart := covering[Restart]
+	_, media := covering[Media]
+	if restart || media {
+		delete(covering, Published)
+	}
+	var names, impacts []string
+	for kind := NeedUnknown; kind <= Hold; kind++ {
+		need, ok := covering[kind]
+		if !ok {
+			continue
+		}
+		name := "the " + need.describe()
+		if need.Source != "" {
+			name += " (" + need.Source + ")"
+		}
+		names = append(names, name)
+		if text := kind.impact(); !slices.Contains(impacts, text) {
+			impacts = append(impacts, text)
+		}
+	}
+	if len(names) == 0 {
+		return "an unknown recovery point", NeedUnknown.impact()
+	}
+	return strings.Join(names, " and "), strings.Join(impacts, ", and ")
+}
+
+// impact describes the failure caused by a gap in a range of this kind.
+func (k NeedKind) impact() string {
+	switch k {
+	case Restart, UnitOfWork:
+		return "the next start of the queue manager would fail"
+	case Media:
+		return "media recovery would fail"
+	case Published:
+		return "the next start of the queue manager or media recovery would fail"
+	case DataBackup, RecoverySet:
+		return "the backup could not be rolled forward"
+	case Replay:
+		return "the backup queue manager could not be brought up to date"
+	default:
+		return "a recovery would fail"
+	}
+}
+
+// span summarizes a set of segments for a message.
+type span struct {
+	count       int
+	first, last SegmentID
+	end         int // index of the last segment; set only by checkNeeded
+	state       State
+	atLeast     bool // count is a lower bound, because missing segments are not listed
+}
+
+func (s *span) add(segment Segment) {
+	if s.count == 0 {
+		s.first, s.state = segment.ID, segment.State
+	}
+	s.last = segment.ID
+	s.count++
+}
+
+// String returns the subject and verb of a sentence: "QMORDERS/AMQA000004 is".
+func (s span) String() string {
+	if s.count == 1 {
+		return s.first.String() + " is"
+	}
+	count := strconv.Itoa(s.count)
+	if s.atLeast {
+		count = "at least " + count
+	}
+	if s.first == s.last {
+		return fmt.Sprintf("%s segments %s are", count, s.first) // placeholders that share one name
+	}
+	return fmt.Sprintf("%s segments from %s to %s are", count, s.first, s.last)
+}
+
+// keepNeeded sets the verdicts of absent segments and of those at or after the cut.
+func (d *decider) keepNeeded() {
+	reasons := d.keepRuns()
+	next := 0
+	verdict := Verdict{Keep, "newest", "not older than the current segment"}
+	for i := range d.Segments {
+		for next < len(reasons) && reasons[next].from <= i {
+			verdict = reasons[next].verdict
+			next++
+		}
+		switch s := &d.Segments[i]; {
+		case s.State == Absent:
+			d.verdicts[i] = d.absentVerdict(i)
+		case !s.holdsEntries():
+			d.verdicts[i] = Verdict{Keep, s.State.String(), "contains no log data"}
+		case i == d.current:
+			d.verdicts[i] = Verdict{Keep, "current", "currently being written"}
+		case i >= d.cut:
+			d.verdicts[i] = verdict
+		}
+	}
+}
+
+func (d *decider) absentVerdict(i int) Verdict {
+	if i < d.firstNeeded {
+		return Verdict{Keep, "absent", "not on the system and not needed"}
+	}
+	if other, ok := d.otherCopy(i); ok {
+		return Verdict{Keep, "absent", "not on the system; the same entries are in " + other.String()}
+	}
+	if c, ok := d.copies[d.Segments[i].ID]; ok {
+		return Verdict{Archived, "in-store", "in store " + c.Store + "; restore it before a recovery that needs it"}
+	}
+	if d.copiesUnknown {
+		return Verdict{Keep, string(finding.StoreUnreadable), "needed and not on the system; a store is missing or unreadable"}
+	}
+	return Verdict{Lost, string(d.codes.missing), "needed, but neither on the system nor in a store"}
+}
+
+// verdictRun is a verdict that applies from an index until the next verdictRun.
+type verdictRun struct {
+	from    int
+	verdict Verdict
+}
+
+// keepRuns returns the verdicts of the kept segments, by increasing index.
+func (d *decider) keepRuns() []verdictRun { return d.verdictRuns(d.keepVerdict, max(d.cut, 0)) }
+
+// verdictRuns evaluates verdictAt at the given indexes and at the start of each required
+// range, the only places where the verdict can change.
+func (d *decider) verdictRuns(verdictAt func(i int) (Verdict, bool), starts ...int) []verdictRun {
+	for _, need := range d.Needs {
+		starts = append(starts, d.index(need.From))
+	}
+	slices.Sort(starts)
+	var list []verdictRun
+	for _, i := range slices.Compact(starts) {
+		if verdict, ok := verdictAt(i); ok {
+			list = append(list, verdictRun{i, verdict})
+		}
+	}
+	return list
+}
+
+// covering returns, for each wanted kind, the oldest range that includes segment i.
+func (d *decider) covering(i int, wanted func(NeedKind) bool) map[NeedKind]Need {
+	covering := make(map[NeedKind]Need)
+	for _, need := range d.Needs {
+		if !wanted(need.Kind) || d.index(need.From) > i {
+			continue
+		}
+		if other, ok := covering[need.Kind]; !ok || need.From < other.From {
+			covering[need.Kind] = need
+		}
+	}
+	return covering
+}
+
+// keepVerdict explains why segment i is kept, naming one range of each kind, most urgent
+// first.
+func (d *decider) keepVerdict(i int) (Verdict, bool) {
+	covering := d.covering(i, d.rule.Strategy.keepsOnSystem)
+	var slug string
+	var points []string
+	for kind := Restart; kind <= Hold; kind++ {
+		need, ok := covering[kind]
+		if !ok {
+			continue
+		}
+		slug = cmp.Or(slug, "needed-"+kind.String())
+		points = append(points, d.pointLabel(need))
+	}
+	switch {
+	case len(points) == 0:
+		return Verdict{}, false
+	case slug == "needed-"+Hold.String():
+		return Verdict{HoldBack, string(finding.OnHold), "held: " + points[0]}, true
+	}
+	return Verdict{Keep, slug, "needed by the " + strings.Join(points, " and the ")}, true
+}
+
+// pointLabel briefly describes where a range starts. After a tie or conflicting readings
+// it may start in an older segment than MQ reported; then both are named.
+func (d *decider) pointLabel(n Need) string {
+	point := n.Kind.String() + " point"
+	at := d.index(n.From)
+	switch {
+	case n.Kind == Hold:
+		return n.Source
+	case n.Name == "":
+		return point
+	case at >= 0 && d.Segments[at].ID.Name != n.Name && d.hasSegment(n.Name):
+		return fmt.Sprintf("%s in %s (its entry may be in %s)", point, n.Name, d.Segments[at].ID.Name)
+	}
+	return point + " in " + n.Name
+}
+
+func (d *decider) hasSegment(name string) bool {
+	return slices.ContainsFunc(d.Segments, func(s Segment) bool { return s.ID.Name == name })
+}
+
+// With dual archiving on z/OS (TWOARCH), both copies of a log range are adjacent segments
+// with the same From and To. A recovery can read either, so one unreadable copy is
+// harmless.
+
+func (s *Segment) sameRange(other *Segment) bool { return s.From == other.From && s.To == other.To }
+
+// otherCopy returns another segment on the system that has the same entries as segment i.
+// Only a readable copy can replace an unreadable one. If segment i is absent, any copy on
+// the system is returned, because that copy is checked separately.
+func (d *decider) otherCopy(i int) (SegmentID, bool) {
+	s := &d.Segments[i]
+	for _, step := range [...]int{-1, 1} {
+		for j := i + step; j >= 0 && j < len(d.Segments) && d.Segments[j].sameRange(s); j += step {
+			other := &d.Segments[j]
+			if other.State.Readable() || s.State == Absent && other.State != Absent && other.holdsEntries() {
+				return other.ID, true
+			}
+		}
+	}
+	return SegmentID{}, false
+}
+
+// firstCopy returns the index of the first copy of segment i.
+func (d *decider) firstCopy(i int) int {
+	for i > 0 && d.Segments[i-1].From == d.Segments[i].From {
+		i--
+	}
+	return i
+}
+
+// MovedBack describes the first recovery point that is older in the later inventory than
+// in the earlier one, or returns "" if there is none. Recovery points only move forward,
+// so this indicates a new incarnation or a restored queue manager.
+//
+// Points are compared by the position of their segments in the later inventory; a segment
+// that is no longer listed counts as older than all others. A point that is missing or
+// names no segment is skipped, since unknown points block deletion by themselves. Times
+// are not compared, because local time goes back every autumn. Two readings of the same
+// entry are skipped too: if the receiver name has turned into asterisks, the time alone
+// may select an older segment.
+func WentBack /*rename:WentBack:MovedBack*/ (earlier, later Inventory) string {
+	position := make(map[string]int, len(later.Segments))
+	for i, s := range later.Segments {
+		position[s.ID.Name] = i + 1
+	}
+	for _, before := range earlier.Needs {
+		if before.Kind != Restart && before.Kind != Media && before.Kind != Published || before.Name == "" {
+			continue
+		}
+		for _, after := range later.Needs {
+			if after.Kind != before.Kind || after.Name == "" {
+				continue
+			}
+			// A kind can have several sources. Compare each with itself.
+			if after.origin() != before.origin() || after.Entry != "" && after.Entry == before.Entry {
+				continue
+			}
+			oldPos, newPos := position[before.Name], position[after.Name]
+			if newPos < oldPos {
+				return fmt.Sprintf("the %s point moved back from %s %s to %s %s", before.Kind, before.Name, before.Entry, after.Name, after.Entry)
+			}
+		}
+	}
+	return ""
+}
+
+// origin returns the first word of the source: AMQ7460, RECLOG, AMQJRNINF.
+func (n Need) origin() string {
+	name, _, _ := strings.Cut(n.Source, " ")
+	return name
+}

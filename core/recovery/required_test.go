@@ -1,0 +1,123 @@
+package recovery
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// dualChain builds segments from a spec such as "ss sa c", in which each word holds the
+// copies of one range in the notation of chain.
+func dualChain(spec string) []Segment {
+	var segments []Segment
+	for i, group := range strings.Fields(spec) {
+		for _, s := range chain(group) {
+			s.ID.Name = string(rune('A'+i)) + s.ID.Name
+			s.From, s.To = Position(10*(i+1)), Position(10*(i+1)+9)
+			segments = append(segments, s)
+		}
+	}
+	return segments
+}
+
+// Both copies of a needed range are kept, and one unreadable copy does not block
+// deletion.
+func TestDualCopies(t *testing.T) {
+	tests := []struct {
+		name  string
+		spec  string
+		need  int // index of the oldest needed range
+		want  string
+		codes finding.Code
+	}{
+		{"both needed copies are kept", "ss ss ss c", 1, "ddkkkkk", ""},
+		{"one absent, one readable", "ss sa as c", 1, "ddkkkkk", ""},
+		{"both absent", "ss aa ss c", 1, "hhLLkkk", finding.ReceiverLost},
+		{"both absent, not needed", "aa ss c", 1, "kkkkk", ""},
+		{"one unknown, one readable", "ss su us c", 1, "ddkkkkk", ""},
+		{"both unknown", "ss uu c", 1, "hhkkk", finding.ReceiverUnreadable},
+		{"one absent, one unknown", "ss au c", 1, "hhkkk", finding.ReceiverUnreadable},
+		{"unneeded copy absent", "sa as ss c", 2, "dkkdkkk", ""},
+		{"unknown state is never deleted", "su ss c", 1, "dhkkk", finding.StateUnknown},
+		{"point inside the range keeps both", "ss ss c", 0, "kkkkk", ""},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			inv := Inventory{QueueManager: "QMA1", Segments: dualChain(test.spec), Weakest: Conservative,
+				Needs: []Need{rangeAt(Restart, len(strings.Fields(test.spec))-1), rangeAt(PageSet, test.need)}}
+			decision := Decide([]Inventory{inv}, Promise{Strategy: Conservative})
+			manager := decision.Managers[0]
+			if got := verdictLetters(manager.Verdicts); got != test.want {
+				t.Errorf("verdicts %s, want %s", got, test.want)
+			}
+			var codes []string
+			for _, f := range decision.Findings {
+				codes = append(codes, string(f.Code))
+			}
+			if got := strings.Join(codes, " "); got != string(test.codes) {
+				t.Errorf("findings %v, want %s", decision.Findings, test.codes)
+			}
+		})
+	}
+}
+
+// On z/OS a missing page set point blocks deletion, as a missing media recovery point
+// does elsewhere.
+func TestMissingPageSetPoint(t *testing.T) {
+	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("ss c"), Needs: []Need{rangeAt(Restart, 1)}}
+	decision := Decide([]Inventory{inv}, Promise{Strategy: Conservative})
+	if got := verdictLetters(decision.Managers[0].Verdicts); got != "hhk" {
+		t.Errorf("verdicts %s", got)
+	}
+}
+
+// One readable copy is enough for immediate recovery.
+func TestDualCopiesOutlook(t *testing.T) {
+	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("sa us c"), Needs: []Need{rangeAt(Restart, 0), rangeAt(PageSet, 1)}}
+	if got := Decide([]Inventory{inv}, Promise{Strategy: Conservative}).Managers[0].Outlook.Restart; got.Ready != AtOnce || got.Missing != 0 {
+		t.Errorf("restart %+v", got)
+	}
+}
+
+func TestMovedBack(t *testing.T) {
+	inventory := func(names string, needs ...Need) Inventory {
+		inv := Inventory{Needs: needs}
+		for _, n := range names {
+			inv.Segments = append(inv.Segments, Segment{ID: SegmentID{"QM", "LIB", string(n)}})
+		}
+		return inv
+	}
+	restart := func(name, source string) Need { return Need{Kind: Restart, Name: name, Source: source} }
+	media := func(name string) Need { return Need{Kind: Media, Name: name, Source: "AMQ7462 2026"} }
+	at := func(name, entry string) Need {
+		return Need{Kind: Media, Name: name, Entry: entry, Source: "AMQ7462 2026"}
+	}
+	tests := []struct {
+		name           string
+		earlier, later Inventory
+		back           bool
+	}{
+		{"nothing known", inventory(""), inventory(""), false},
+		{"unchanged", inventory("123", media("2")), inventory("123", media("2")), false},
+		{"forward", inventory("123", media("1")), inventory("123", media("3")), false},
+		{"forward, and the old one is gone", inventory("123", media("1")), inventory("23", media("3")), false},
+		{"back", inventory("123", media("3")), inventory("123", media("2")), true},
+		{"back to one that is gone", inventory("123", media("3")), inventory("23", media("1")), true},
+		{"by chain order, not by name", inventory("890", media("9")), inventory("890", media("0")), false},
+		{"by chain order, back", inventory("890", media("0")), inventory("890", media("9")), true},
+		{"both gone", inventory("12", media("1")), inventory("34", media("2")), false},
+		{"the same entry, read another way", inventory("123", at("3", "12.30.00.100")), inventory("123", at("2", "12.30.00.100")), false},
+		{"an older entry", inventory("123", at("3", "12.30.00.100")), inventory("123", at("2", "12.30.00.099")), true},
+		{"another kind", inventory("123", media("3")), inventory("123", restart("1", "AMQ7460")), false},
+		{"another source", inventory("123", restart("3", "AMQ7460 x")), inventory("123", restart("1", "RECLOG x")), false},
+		{"the same source", inventory("123", restart("3", "RECLOG x")), inventory("123", restart("1", "RECLOG y")), true},
+		{"without a name", inventory("123", media("")), inventory("123", media("2")), false},
+		{"a hold is not a recovery point", inventory("123", Need{Kind: Hold, Name: "3"}), inventory("123", Need{Kind: Hold, Name: "1"}), false},
+	}
+	for _, test := range tests {
+		if got := WentBack(test.earlier, test.later); (got != "") != test.back {
+			t.Errorf("%s: %q", test.name, got)
+		}
+	}
+}

@@ -1,0 +1,258 @@
+package recovery
+
+import (
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// Cost is what a step of [PlanSpace] gives up. Higher values give up more.
+type Cost uint8
+
+// Costs. Those up to CostMargin do not affect any recovery.
+const (
+	CostNothing    Cost = iota // the rule already allows the deletion
+	CostStrategy               // the strategy is report-only on this platform; a stronger one is used
+	CostLimits                 // MaxDeletes and MaxPercent
+	CostMinAge                 // MinAge
+	CostKeepNewest             // KeepNewest
+	CostMargin                 // Margin
+	CostUnsaved                // unneeded segments that were never saved are archived first
+	CostRebuild                /*rename:CostRebuild:CostMediaRecovery*/ // media recovery needs a restore first
+	CostRestart                // restart needs a restore first
+)
+
+var costNames = [...]string{"nothing", "strategy", "limits", "min-age", "keep-newest", "margin", "unsaved", "rebuild", "restart"}
+
+// String returns the name used in reports.
+func (c Cost) String() string {
+	if int(c) < len(costNames) {
+		return costNames[c]
+	}
+	return ""
+}
+
+// Step lists the additional segments that become deletable at a given cost.
+type Step struct {
+	Cost                                   Cost
+	Promise/*rename:Promise:Rule*/ Promise // the least relaxed rule that allows this step and all earlier ones
+	Segments                               []SegmentID // oldest first within each inventory; each is in only one step
+	Save                                   int         // how many must be archived first
+	Bytes                                  int64       // bytes freed; unknown sizes count as 0
+	Total                                  int64       // bytes freed including earlier steps
+	Enough                                 int         // how many of Segments reach the goal; 0 if it is not reached in this step
+	Outlook                                []Outlook   // per inventory, after this step and the earlier ones
+}
+
+// Retained is a group of segments that no step frees, all for the same reason.
+type Rest /*rename:Rest:Retained*/ struct {
+	Verdict     Verdict // of the first segment, under the weakest rule that the platform supports
+	Needed      bool    // a recovery reads them; always false for holds
+	First, Last SegmentID
+	Segments    int
+	Bytes       int64
+}
+
+// SpacePlan is the result of [PlanSpace].
+type SpacePlan struct {
+	Blocked                             string // why deletion is blocked in every step; empty if it is not
+	Steps                               []Step // steps that free something, by increasing cost
+	Rest/*rename:Rest:Retained*/ []Rest // segments kept in any case, oldest first
+	Met                                 bool // the steps together reach the goal
+}
+
+// PlanSpace reports how to free goal bytes while weakening the rule as little as
+// possible. Each step is the result of [Decide] with one more setting relaxed: first the
+// limits, then the extra counts and ages, then the hold on unsaved segments, and finally
+// the strategy, down to the weakest that the platform supports. No step includes a
+// segment that this strategy keeps.
+//
+// A critical finding under the original rule blocks all steps, even if the disk is
+// filling up. Exceeding MaxPercent does not; it is one of the limits to relax.
+//
+// PlanSpace is advisory. Runs always apply the configured rule.
+func Reach /*rename:Reach:PlanSpace*/ (inventories []Inventory, rule Promise, goal int64) SpacePlan {
+	r := spacePlanner{inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
+	for i, inv := range inventories {
+		r.freed[i] = make([]bool, len(inv.Segments))
+	}
+	for i, relaxed := range relaxations(rule, weakestStrategy(inventories, rule)) {
+		deciders, why := decideAll(inventories, relaxed.rule)
+		if why != "" && i == 0 {
+			return SpacePlan{Blocked: why}
+		}
+		if why == "" {
+			r.addStep(relaxed, deciders)
+		}
+	}
+	for i := range r.plan.Steps {
+		r.plan.Steps[i].Promise = tighten(inventories, r.plan.Steps[i].Promise, rule)
+	}
+	r.collectRetained()
+	r.plan.Met = r.total >= goal
+	return r.plan
+}
+
+// spacePlanner holds the working state of [PlanSpace].
+type spacePlanner struct {
+	inventories []Inventory
+	goal, total int64
+	freed       [][]bool   // by inventory and segment: already in a step
+	last        []*decider // results for the last rule that was not blocked
+	plan        SpacePlan
+}
+
+// relaxedRule is a rule with the cost of its latest relaxation.
+type relaxedRule struct {
+	cost Cost
+	rule Promise
+}
+
+// relaxations returns successively weaker rules, from p to the weakest that the platform
+// supports. If p is report-only, the sequence restarts with Conservative.
+func relaxations(p Promise, weakest Strategy) []relaxedRule {
+	rules := []relaxedRule{{CostNothing, p}}
+	relax := func(cost Cost, applies bool, change func(*Promise)) {
+		if applies {
+			change(&p)
+			rules = append(rules, relaxedRule{cost, p})
+		}
+	}
+	relax(CostStrategy, p.Strategy > weakest, func(p *Promise) { p.Strategy = Conservative })
+	relax(CostLimits, p.MaxDeletes > 0 || p.MaxPercent > 0, func(p *Promise) { p.MaxDeletes, p.MaxPercent = 0, 0 })
+	relax(CostMinAge, p.MinAge > 0, func(p *Promise) { p.MinAge = 0 })
+	relax(CostKeepNewest, p.KeepNewest > 0, func(p *Promise) { p.KeepNewest = 0 })
+	relax(CostMargin, p.Margin > 0, func(p *Promise) { p.Margin = 0 })
+	relax(CostUnsaved, p.Unsaved == HoldUnsaved, func(p *Promise) { p.Unsaved = SaveUnsaved })
+	relax(CostRebuild, p.Strategy < FastStartup && FastStartup <= weakest, func(p *Promise) { p.Strategy = FastStartup })
+	relax(CostRestart, p.Strategy < Aggressive && Aggressive <= weakest, func(p *Promise) { p.Strategy = Aggressive })
+	return rules
+}
+
+// weakestStrategy returns the weakest strategy that all inventories support. If a queue
+// manager removes segments itself, a weaker strategy would free nothing.
+func weakestStrategy(inventories []Inventory, rule Promise) Strategy {
+	least := Aggressive
+	for _, inv := range inventories {
+		if inv.Weakest != NoStrategy {
+			least = min(least, inv.Weakest)
+		}
+	}
+	for _, inv := range inventories {
+		if inv.Remover != ByHousekeeper {
+			least = min(least, rule.Strategy)
+		}
+	}
+	return least
+}
+
+// decideAll evaluates one rule and returns the reason if deletion is blocked.
+func decideAll(inventories []Inventory, rule Promise) ([]*decider, string) {
+	deciders := make([]*decider, len(inventories))
+	why := ""
+	for i, inv := range inventories {
+		deciders[i] = newDecider(inv, rule)
+		deciders[i].decide()
+		if d := deciders[i]; d.blocked != nil && why == "" {
+			why = strings.TrimPrefix(d.blocked.Why, blockedPrefix)
+		}
+	}
+	return deciders, why
+}
+
+// tighten restores each setting of the original rule whose relaxation does not affect the
+// deletions, so that the operator changes no more of the policy than necessary.
+func tighten(inventories []Inventory, relaxed, original Promise) Promise {
+	deciders, _ := decideAll(inventories, relaxed)
+	for _, restore := range []func(*Promise){
+		func(p *Promise) { p.Unsaved = original.Unsaved },
+		func(p *Promise) { p.Margin = original.Margin },
+		func(p *Promise) { p.KeepNewest = original.KeepNewest },
+		func(p *Promise) { p.MinAge = original.MinAge },
+		func(p *Promise) { p.MaxPercent = original.MaxPercent },
+		func(p *Promise) { p.MaxDeletes = original.MaxDeletes },
+	} {
+		tighter := relaxed
+		restore(&tighter)
+		if tighter == relaxed {
+			continue
+		}
+		if others, _ := decideAll(inventories, tighter); sameDeletions(deciders, others) {
+			relaxed = tighter
+		}
+	}
+	return relaxed
+}
+
+// sameDeletions reports whether two results delete and archive the same segments.
+func sameDeletions(a, b []*decider) bool {
+	for m := range a {
+		for i, v := range a[m].verdicts {
+			w := b[m].verdicts[i]
+			if v.Kind != w.Kind && (v.Kind.Goes() || w.Kind.Goes()) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// addStep adds a step for the segments that a rule frees beyond the earlier steps.
+func (r *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
+	step := Step{Cost: relaxed.cost, Promise: relaxed.rule, Total: r.total}
+	for m, d := range deciders {
+		for i, s := range r.inventories[m].Segments {
+			if !d.verdicts[i].Kind.Goes() || r.freed[m][i] {
+				continue
+			}
+			r.freed[m][i] = true
+			met := step.Total >= r.goal
+			step.Segments = append(step.Segments, s.ID)
+			step.Bytes += s.Bytes
+			step.Total += s.Bytes
+			if d.verdicts[i].Kind == ArchiveDelete {
+				step.Save++
+			}
+			if !met && step.Total >= r.goal {
+				step.Enough = len(step.Segments)
+			}
+		}
+		step.Outlook = append(step.Outlook, d.outlook())
+	}
+	r.last, r.total = deciders, step.Total
+	if len(step.Segments) > 0 {
+		r.plan.Steps = append(r.plan.Steps, step)
+	}
+}
+
+// collectRetained groups the remaining segments by reason. Each hold gets its own group
+// because it can be lifted separately.
+func (r *spacePlanner) collectRetained() {
+	type key struct {
+		manager, reason, hold string
+		needed                bool
+	}
+	groups := make(map[key]int)
+	for m, d := range r.last {
+		for i, s := range r.inventories[m].Segments {
+			if r.freed[m][i] || s.State == Absent {
+				continue
+			}
+			v := d.verdicts[i]
+			k := key{manager: d.QueueManager, reason: v.Reason, needed: i >= d.firstNeeded}
+			if v.Reason == string(finding.OnHold) {
+				k.hold, k.needed = v.Why, false
+			}
+			index, ok := groups[k]
+			if !ok {
+				index = len(r.plan.Rest)
+				groups[k] = index
+				r.plan.Rest = append(r.plan.Rest, Rest{Verdict: v, Needed: k.needed, First: s.ID})
+			}
+			group := &r.plan.Rest[index]
+			group.Last = s.ID
+			group.Segments++
+			group.Bytes += s.Bytes
+		}
+	}
+}
