@@ -5,13 +5,15 @@ package main
 import (
 	"os"
 
+	"github.com/mqhk/mqhk/internal/builtin"
 	"github.com/mqhk/mqhk/internal/cli"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 // release is set by release builds: -ldflags "-X main.release=1.2.3".
 var release = ""
 
 func main() {
-	cli.Release = release
-	os.Exit(cli.Main())
+	build := cliutil.Build{Release: release, Builtins: builtin.Plugins(cliutil.Version(release))}
+	os.Exit(cli.Execute(build, os.Args[1:], os.Stdout, os.Stderr))
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/service"
 )
 
 const agentSite = `queue_manager "ORDERS" {
@@ -55,7 +56,7 @@ func agentHome(t *testing.T) string {
 		t.Fatal(err)
 	}
 	past := last.Add(-3 * time.Hour)
-	book, err := ledger.Open(t.Context(), filepath.Join(home, "state", ledgerName), ledger.Options{Clock: func() time.Time { return past }})
+	book, err := ledger.Open(t.Context(), filepath.Join(home, "state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +211,7 @@ func TestTwoAgentsStay(t *testing.T) {
 	if n := count["run ended"]; n != 1 {
 		t.Errorf("%d of two agents made up the missed run", n)
 	}
-	book, err := ledger.OpenReadOnly(context.Background(), filepath.Join(home, "state", ledgerName), ledger.Options{})
+	book, err := ledger.OpenReadOnly(context.Background(), filepath.Join(home, "state", service.LedgerDirName), ledger.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

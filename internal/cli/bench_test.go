@@ -30,7 +30,7 @@ func BenchmarkPlanAgainstBareStart(b *testing.B) {
 		}
 	}
 	bare := func() {
-		process, err := pluginhost.Start(b.Context(), pluginhost.Source{Name: nothingName, Path: binary, Args: []string{"plugin-serve", nothingName}}, pluginhost.Settings{})
+		process, err := pluginhost.Start(b.Context(), pluginhost.Source{Name: "nothing", Path: binary, Args: []string{"plugin-serve", "nothing"}}, pluginhost.Settings{})
 		if err != nil {
 			b.Fatal(err)
 		}

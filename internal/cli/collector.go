@@ -4,11 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 func (a *app) collectorCommand() *cobra.Command {
@@ -36,29 +39,28 @@ the second, which asks everything.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			platform, err := mq.ParsePlatform(args[0])
 			if err != nil {
-				return &exitError{exitUsage, err}
+				return cliutil.Usage(err)
 			}
-			if err := only(cmd, platform, ofGroups); err != nil {
-				return err
-			}
-			switch {
-			case platform != mq.ZOS && options.QueueManager == "":
-				return usage("--queue-manager is missing")
-			case platform == mq.ZOS:
+			switch i := slices.IndexFunc(ofGroups, cmd.Flags().Changed); {
+			case drivers.For(mq.Target{Platform: platform}).Info().SharingGroups:
 				if err := a.sharing(cmd.Context(), &options, group); err != nil {
 					return err
 				}
+			case i >= 0:
+				return cliutil.Usagef("--%s is for zos", ofGroups[i])
+			case options.QueueManager == "":
+				return cliutil.Usagef("--queue-manager is missing")
 			}
 			script, err := collector.Script(platform, options)
 			if err != nil {
 				var unsupported *collector.ErrUnsupported
 				if errors.As(err, &unsupported) {
-					return usage("%v", err)
+					return cliutil.Usagef("%v", err)
 				}
-				return &exitError{exitUsage, fmt.Errorf("the collector script: %w", err)}
+				return cliutil.Usage(fmt.Errorf("the collector script: %w", err))
 			}
-			if _, err := io.WriteString(a.stdout, script); err != nil {
-				return &exitError{exitFailed, err}
+			if _, err := io.WriteString(a.Stdout, script); err != nil {
+				return cliutil.Failed(err)
 			}
 			return nil
 		},

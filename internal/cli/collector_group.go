@@ -2,17 +2,18 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 // sharingFlags are what the command line says of a queue-sharing group.
@@ -58,13 +59,13 @@ func (a *app) sharing(ctx context.Context, options *collector.Options, f sharing
 	}
 	var err error
 	if g.Archives, err = collector.ByMember(g.Members, f.archives); err != nil {
-		return usage("--archives: %w", err)
+		return cliutil.Usagef("--archives: %w", err)
 	}
 	if g.BSDS, err = one(g.Members, f.bsds); err != nil {
-		return usage("--bsds: %w", err)
+		return cliutil.Usagef("--bsds: %w", err)
 	}
 	if g.Syslog, err = one(g.Members, f.syslog); err != nil {
-		return usage("--syslog: %w", err)
+		return cliutil.Usagef("--syslog: %w", err)
 	}
 	for _, text := range f.structures {
 		name, generic, found := strings.Cut(text, "=")
@@ -73,14 +74,14 @@ func (a *app) sharing(ctx context.Context, options *collector.Options, f sharing
 			continue
 		}
 		if err := g.SetDataSets(name, generic); err != nil {
-			return usage("--structure: %w", err)
+			return cliutil.Usagef("--structure: %w", err)
 		}
 	}
 	if facts == nil {
 		return nil
 	}
 	if err := g.Learn(facts); err != nil {
-		return usage("%s: %w", f.transcript, err)
+		return cliutil.Usagef("%s: %w", f.transcript, err)
 	}
 	return nil
 }
@@ -104,7 +105,7 @@ func one(members, said []string) (map[string]string, error) {
 func (a *app) learned(ctx context.Context, f sharingFlags) (mq.Target, zos.Group, error) {
 	script, err := transcript.Open(f.transcript)
 	if err != nil {
-		return mq.Target{}, zos.Group{}, &exitError{exitUsage, err}
+		return mq.Target{}, zos.Group{}, cliutil.Usage(err)
 	}
 	target, err := groupOf(script, f)
 	if err != nil {
@@ -112,17 +113,17 @@ func (a *app) learned(ctx context.Context, f sharingFlags) (mq.Target, zos.Group
 	}
 	known, err := zos.Read(ctx, script.Player(), target, zos.Structures|zos.Archives)
 	if err != nil {
-		return target, known, &exitError{exitFailed, err}
+		return target, known, cliutil.Failed(err)
 	}
 	for _, open := range known.Open {
 		if open.Severity == finding.Critical {
-			return target, known, usage("%s does not tell all names: %s", f.transcript, open.Text)
+			return target, known, cliutil.Usagef("%s does not tell all names: %s", f.transcript, open.Text)
 		}
-		a.log.Warn("not learned", "why", open.Text)
+		a.Log.Warn("not learned", "why", open.Text)
 	}
 	inventories, err := zos.Read(ctx, script.Player(), target, zos.BSDS) // which the first job has not
 	if err != nil {
-		return target, known, &exitError{exitFailed, err}
+		return target, known, cliutil.Failed(err)
 	}
 	for i := range known.Members {
 		if m, ok := inventories.Member(known.Members[i].Name); ok {
@@ -143,22 +144,9 @@ func groupOf(script *transcript.Transcript, f sharingFlags) (mq.Target, error) {
 	}
 	switch len(groups) {
 	case 0:
-		return mq.Target{}, usage("transcript %s has no such queue-sharing group, but %s", f.transcript, names(script.Targets()))
+		return mq.Target{}, cliutil.Usagef("transcript %s has no such queue-sharing group, but %s", f.transcript, service.JoinTargets(script.Targets()))
 	case 1:
 		return groups[0], nil
 	}
-	return mq.Target{}, usage("transcript %s has several queue-sharing groups: %s; --group says which", f.transcript, names(groups))
-}
-
-// only refuses flags that are for another platform.
-func only(cmd *cobra.Command, platform mq.Platform, flags []string) error {
-	if platform == mq.ZOS {
-		return nil
-	}
-	for _, name := range flags {
-		if cmd.Flags().Changed(name) {
-			return &exitError{exitUsage, errors.New("--" + name + " is for zos")}
-		}
-	}
-	return nil
+	return mq.Target{}, cliutil.Usagef("transcript %s has several queue-sharing groups: %s; --group says which", f.transcript, service.JoinTargets(groups))
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -173,7 +174,7 @@ func (k *killing) ledgerHas(more int64) func() bool {
 func (k *killing) where(p *process) string {
 	k.t.Helper()
 	if p.ProcessState.Exited() {
-		if code := p.ProcessState.ExitCode(); code != 0 && !(code == exitCritical && strings.Contains(p.out.String(), "outcome-unknown")) {
+		if code := p.ProcessState.ExitCode(); code != 0 && !(code == cliutil.ExitCritical && strings.Contains(p.out.String(), "outcome-unknown")) {
 			k.t.Errorf("it ended with %d by itself: %s", code, &p.out)
 		}
 		return "after its end"

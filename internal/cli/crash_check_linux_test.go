@@ -8,8 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -74,7 +76,7 @@ func (k *killing) startManager() {
 func (k *killing) finish() {
 	k.t.Helper()
 	status, out := k.try(k.apply()...)
-	if unknown := strings.Contains(out, "outcome-unknown"); status != 0 && (status != exitCritical || !unknown) {
+	if unknown := strings.Contains(out, "outcome-unknown"); status != 0 && (status != cliutil.ExitCritical || !unknown) {
 		k.t.Fatalf("exit %d: %s", status, out)
 	} else if unknown {
 		k.open(func(e *sim.Estate) { k.images(e) }) // a person looks, and does it
@@ -126,7 +128,7 @@ func (k *killing) check() {
 // copies gives the receivers of which there is a verified copy.
 func (k *killing) copies() map[string]bool {
 	k.t.Helper()
-	var list struct{ Copies []archiveCopy }
+	var list struct{ Copies []service.Copy }
 	k.must(json.Unmarshal([]byte(k.mqhk("archive", "list", "--format", "json")), &list))
 	verified := map[string]bool{}
 	for _, c := range list.Copies {

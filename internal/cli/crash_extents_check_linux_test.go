@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
@@ -43,7 +44,7 @@ func (k *killedExtents) whole() {
 // copies gives the digests of the copies that count, read back.
 func (k *killedExtents) copies() map[string]string {
 	k.t.Helper()
-	var list struct{ Copies []archiveCopy }
+	var list struct{ Copies []service.Copy }
 	status, out := k.try("archive", "verify", "--format", "json")
 	if from := strings.Index(out, "{"); status != 0 || from < 0 || json.Unmarshal([]byte(out[from:]), &list) != nil {
 		k.t.Fatalf("exit %d: %s", status, out)

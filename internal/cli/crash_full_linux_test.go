@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 // A file system runs full during an apply: it stops and says what is full,
@@ -35,7 +37,7 @@ func TestApplyOnFullDisk(t *testing.T) {
 			k.work()
 			k.fill(test.folder, test.leave)
 			p := k.start(k.apply()...)
-			if status := p.status(); status != exitFailed && status != exitCritical || !strings.Contains(p.out.String(), test.says) {
+			if status := p.status(); status != cliutil.ExitFailed && status != cliutil.ExitCritical || !strings.Contains(p.out.String(), test.says) {
 				t.Errorf("exit %d: %s", status, &p.out)
 			}
 			k.copied()

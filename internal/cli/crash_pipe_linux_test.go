@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 // Whoever reads the report goes away, as head does: nothing is left behind, and
@@ -46,7 +47,7 @@ func TestReaderGoesAway(t *testing.T) {
 		}
 		k.must(reader.Close())
 		status := p.status()
-		if status != 0 && status != exitFailed { // 0: the pipe took it all
+		if status != 0 && status != cliutil.ExitFailed { // 0: the pipe took it all
 			t.Errorf("%s: %s: %s", test.name, p.ProcessState, &p.out)
 		}
 		if strings.Contains(p.out.String(), "writing the result") {

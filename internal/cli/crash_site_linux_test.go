@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
@@ -223,7 +224,7 @@ func (s *site) runOut() {
 func (s *site) runOutOn(target, task string) {
 	s.t.Helper()
 	clock := func() time.Time { return time.Now().Add(time.Hour) }
-	l, err := ledger.Open(s.t.Context(), s.path("state", ledgerName), ledger.Options{Clock: clock})
+	l, err := ledger.Open(s.t.Context(), s.path("state", service.LedgerDirName), ledger.Options{Clock: clock})
 	s.must(err)
 	for _, task := range []string{task, run.ApplyTask} {
 		lease, err := l.Claim(s.t.Context(), ledger.Firing{Target: target, Task: task, Run: later, By: "a test", For: time.Second})

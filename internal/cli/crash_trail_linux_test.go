@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -44,7 +45,7 @@ type trailBody struct {
 func (s *site) database() *sql.DB {
 	s.t.Helper()
 	if s.db == nil {
-		file := url.URL{Scheme: "file", Path: s.path("state", ledgerName, ledger.FileName), RawQuery: "mode=ro"}
+		file := url.URL{Scheme: "file", Path: s.path("state", service.LedgerDirName, ledger.FileName), RawQuery: "mode=ro"}
 		db, err := sql.Open("sqlite", file.String())
 		s.must(err)
 		db.SetMaxOpenConns(1)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -59,16 +60,16 @@ func TestDemoInterrupted(t *testing.T) {
 	}
 	for range lines { // to its end
 	}
-	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != exitInterrupted {
+	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != cliutil.ExitInterrupted {
 		t.Fatalf("ended with %v", cmd.ProcessState)
 	}
-	estate := filepath.Join(dir, demoEstate)
+	estate := filepath.Join(dir, "estate")
 	if out := mqhk(t, "sim", "--estate", estate, "status"); !strings.Contains(out, "ORDERS") {
 		t.Error(out)
 	}
 	mqhk(t, "sim", "--estate", estate, "advance", "10m")
-	content, err := os.ReadFile(filepath.Join(dir, demoMarker))
-	if err != nil || !strings.Contains(string(content), demoStopped) {
+	content, err := os.ReadFile(filepath.Join(dir, "demo.json"))
+	if err != nil || !strings.Contains(string(content), "stopped") {
 		t.Errorf("%s, %v", content, err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +12,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 // expect runs mqhk and checks its exit status and that its output contains text.
@@ -43,7 +44,7 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 			t.Parallel()
 			k := siteWithMount(t, "state")
 			k.mqhk(k.apply()...)
-			dir := k.path("state", ledgerName)
+			dir := k.path("state", service.LedgerDirName)
 			l, err := ledger.Open(t.Context(), dir, ledger.Options{})
 			k.must(err)
 			_, err = l.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "case 4711"})
@@ -62,8 +63,8 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 			k.fill("state", 0)
 
 			k.expect(0, "case 4711", "plan", "--policy", k.policy, "--need", "1MiB")
-			k.expect(exitFailed, "file system is full", k.apply()...)
-			k.expect(exitCritical, "file system is full", "status", "--fail-on", "critical")
+			k.expect(cliutil.ExitFailed, "file system is full", k.apply()...)
+			k.expect(cliutil.ExitCritical, "file system is full", "status", "--fail-on", "critical")
 			// A command that checkpoints the WAL frees the space of that file.
 			k.must(os.Remove(k.path("state", "filler")))
 			k.fill("state", 0)
@@ -83,8 +84,8 @@ func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
 	status := []string{"status", "--fail-on", "critical"}
 	k.mqhk(k.apply()...)
 	k.fill("state", 36<<10)
-	k.expect(exitFailed, "file system is full", k.apply()...)
-	k.expect(exitCritical, "free at least 8 MiB", status...)
+	k.expect(cliutil.ExitFailed, "file system is full", k.apply()...)
+	k.expect(cliutil.ExitCritical, "free at least 8 MiB", status...)
 	k.must(os.Remove(k.path("state", "filler")))
 	k.expect(0, "", status...)
 }
@@ -97,7 +98,7 @@ func TestStatusReportsFullStore(t *testing.T) {
 	k.fill("vault", 0)
 	k.try(k.apply()...)
 	k.mqhk("run", "--policy", k.policy) // a dry run does not clear the failure
-	k.expect(exitCritical, "no space left on device", status...)
+	k.expect(cliutil.ExitCritical, "no space left on device", status...)
 	k.must(os.Remove(k.path("vault", "filler")))
 	k.mqhk(k.apply()...)
 	k.expect(0, "", status...)
@@ -109,7 +110,7 @@ func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 	s := newSite(t, "least", 1)
 	s.mqhk(s.apply()...)
 	s.must(os.Rename(s.path("vault"), s.path("vault.x")))
-	out := s.expect(exitCritical, `store "vault" is missing`, "plan", "--policy", s.policy)
+	out := s.expect(cliutil.ExitCritical, `store "vault" is missing`, "plan", "--policy", s.policy)
 	if strings.Contains(out, "receiver-lost") {
 		t.Errorf("receivers are reported lost:\n%s", out)
 	}
@@ -126,7 +127,7 @@ func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 			s := newSite(t, "least", 1)
 			s.mqhk("hold", "ORDERS", "--reason", "case 4711")
 			s.mqhk("run", "--policy", s.policy)
-			db, err := sql.Open("sqlite", s.path("state", ledgerName, ledger.FileName))
+			db, err := sql.Open("sqlite", s.path("state", service.LedgerDirName, ledger.FileName))
 			s.must(err)
 			_, err = db.Exec(statement)
 			s.must(errors.Join(err, db.Close()))
@@ -134,19 +135,19 @@ func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 
 			const advice = "move it aside"
 			if name == "hold deleted" {
-				s.expect(exitCritical, advice, "plan", "--policy", s.policy)
-				s.expect(exitCritical, advice, "status", "--fail-on", "critical")
+				s.expect(cliutil.ExitCritical, advice, "plan", "--policy", s.policy)
+				s.expect(cliutil.ExitCritical, advice, "status", "--fail-on", "critical")
 			}
-			s.expect(exitCritical, advice, "history", "accept", "--reason", "try")
-			s.expect(exitCritical, advice, s.apply()...)
-			s.expect(exitCritical, advice, "archive", "prune", "ORDERS", "--apply")
-			s.expect(exitCritical, "ledger-broken", "status", "--fail-on", "critical")
+			s.expect(cliutil.ExitCritical, advice, "history", "accept", "--reason", "try")
+			s.expect(cliutil.ExitCritical, advice, s.apply()...)
+			s.expect(cliutil.ExitCritical, advice, "archive", "prune", "ORDERS", "--apply")
+			s.expect(cliutil.ExitCritical, "ledger-broken", "status", "--fail-on", "critical")
 			if after := len(s.receivers()); after != before {
 				t.Fatalf("%d of %d receivers left", after, before)
 			}
 
-			s.must(os.Rename(s.path("state", ledgerName), s.path("state", "damaged")))
-			s.expect(exitCritical, "first-run", s.apply()...)
+			s.must(os.Rename(s.path("state", service.LedgerDirName), s.path("state", "damaged")))
+			s.expect(cliutil.ExitCritical, "first-run", s.apply()...)
 			s.mqhk(s.apply()...)
 			if len(s.receivers()) >= before {
 				t.Error("nothing was deleted with the new ledger")
@@ -174,32 +175,28 @@ func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
 	s := newSite(t, "least", 1)
 	file, added := s.path("policy.hcl"), s.path("mqhk.d", "added.hcl")
 	s.must(os.WriteFile(file, []byte(policy), 0o600))
-	a := newApp(io.Discard, io.Discard)
-	a.config, a.state = s.path("mqhk.d"), s.path("state")
-	selected := selection{policies: []string{file}}
-	w, err := a.workOn(t.Context(), selected)
-	s.must(err)
-	s.must(w.write(t.Context()))
-	defer w.close()
-	tasks, err := agent.Tasks(w.chosen, w.found.targets)
-	s.must(err)
-	before := len(s.receivers())
-	fire := func(key string, wantBlocked bool) {
-		t.Helper()
-		record, err := w.fire(selected)(t.Context(), agent.Firing{Task: tasks[0], Key: key})
-		s.must(err)
-		findings := record.Targets[0].Findings
-		blocked := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
-		if after := len(s.receivers()); blocked != wantBlocked || (after == before) != wantBlocked {
-			t.Fatalf("%s: %d of %d receivers left; findings: %v", key, after, before, findings)
+	a := newTestApp()
+	a.ConfigPath, a.StateDir = s.path("mqhk.d"), s.path("state")
+	s.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(daemon *agent.Agent) error {
+		before := len(s.receivers())
+		fire := func(key string, wantBlocked bool) {
+			t.Helper()
+			record, err := daemon.Run(t.Context(), agent.Firing{Task: daemon.Tasks[0], Key: key})
+			s.must(err)
+			findings := record.Targets[0].Findings
+			blocked := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
+			if after := len(s.receivers()); blocked != wantBlocked || (after == before) != wantBlocked {
+				t.Fatalf("%s: %d of %d receivers left; findings: %v", key, after, before, findings)
+			}
 		}
-	}
 
-	s.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
-	fire("mode changed", true)
-	s.must(os.WriteFile(file, []byte(policy), 0o600))
-	s.must(os.WriteFile(added, []byte("typo {"), 0o600))
-	fire("invalid file added", true)
-	s.must(os.Remove(added))
-	fire("changes reverted", false)
+		s.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
+		fire("mode changed", true)
+		s.must(os.WriteFile(file, []byte(policy), 0o600))
+		s.must(os.WriteFile(added, []byte("typo {"), 0o600))
+		fire("invalid file added", true)
+		s.must(os.Remove(added))
+		fire("changes reverted", false)
+		return nil
+	}))
 }

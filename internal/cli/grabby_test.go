@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -162,7 +163,7 @@ func TestGrabbyPluginGetsNothing(t *testing.T) {
 		var stdout, stderr bytes.Buffer
 		status := execute(append(args, "run", "--apply", "--policy", how), &stdout, &stderr)
 		refused := strings.Contains(stdout.String(), "-refused") // action, question, guard
-		if nothing := how == "perform"; nothing == refused || !nothing && status != exitCritical {
+		if nothing := how == "perform"; nothing == refused || !nothing && status != cliutil.ExitCritical {
 			t.Errorf("%s: exit status %d:\n%s%s", how, status, stdout.String(), stderr.String())
 		}
 		if diff := cmp.Diff(of, digest(systems...)); diff != "" {

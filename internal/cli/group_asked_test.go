@@ -140,7 +140,7 @@ func TestPartsOfHistoryGiveTheSamePlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	plan := func(asker mq.Asker, pictures int64) plugins.Plan {
-		plugin := builtins()["smdsexpand"]
+		plugin := testBuild.Builtins["smdsexpand"].Plugin
 		request := plugintest.Request(t, plugin, script, map[string]any{"pictures": pictures})
 		plan, err := plugin.Plan(t.Context(), request, &tallying{Asker: asker, times: map[mq.Question]int{}})
 		if err != nil {
@@ -191,7 +191,8 @@ func TestGroupIsAskedOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for name, plugin := range builtins() {
+		for name, entry := range testBuild.Builtins {
+			plugin := entry.Plugin
 			if name == "journal" {
 				continue
 			}

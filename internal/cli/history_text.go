@@ -2,75 +2,20 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/mqhk/mqhk/agent"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// restoreMode is the mode of restores in the ledger: all else is a plan or an
-// apply.
-const restoreMode = "restore"
-
-// historyRestored counts the segments of a restore.
-type historyRestored struct {
-	Done    int `json:"done"`
-	Failed  int `json:"failed"`  // or of unknown outcome
-	Skipped int `json:"skipped"` // on the system already, or after one that failed
-
-	noun string // what they are called there
-}
-
-// did reads what a run that changed something did: the line of a run has only
-// what it decided.
-func (r *historyRow) did(ctx context.Context, l *ledger.Ledger) error {
-	if r.Finished.IsZero() || r.DryRun && r.Mode != restoreMode {
-		return nil
-	}
-	rec, err := l.Run(ctx, r.ID)
-	switch {
-	case err != nil:
-		return err
-	case r.Mode == restoreMode:
-		r.Restored = restoredIn(rec)
-	default:
-		did := agent.DeedsOf(rec)
-		r.Done = &did
-	}
-	return nil
-}
-
-func restoredIn(rec record.Record) *historyRestored {
-	sum := &historyRestored{noun: report.Noun("")}
-	for i, t := range rec.Targets {
-		if noun := report.Noun(t.Platform); i == 0 || noun == sum.noun {
-			sum.noun = noun
-		} else {
-			sum.noun = report.Noun("")
-		}
-		for _, a := range t.Actions {
-			switch plugins.State(a.Outcome) {
-			case plugins.Done:
-				sum.Done++
-			case plugins.Skipped, plugins.Planned:
-				sum.Skipped++
-			default:
-				sum.Failed++
-			}
-		}
-	}
-	return sum
-}
-
 // historyText gives a line for each run, below a header.
-func historyText(runs []historyRow) string {
+func historyText(runs []service.RunSummary) string {
 	if len(runs) == 0 {
 		return "no run is recorded that fits\n"
 	}
@@ -90,12 +35,12 @@ func historyText(runs []historyRow) string {
 }
 
 // historyWhat says in short what a run decided, or did.
-func historyWhat(r historyRow) string {
+func historyWhat(r service.RunSummary) string {
 	policies := report.Printable(cmp.Or(strings.Join(r.Policies, ","), "-"))
 	switch {
 	case r.Restored != nil:
-		return "restore: " + r.Restored.text()
-	case r.Mode == restoreMode:
+		return "restore: " + restoreCountsText(r.Restored)
+	case r.Mode == service.RestoreMode:
 		return "restore: -"
 	case r.Finished.IsZero():
 		return policies + ": -"
@@ -105,8 +50,8 @@ func historyWhat(r historyRow) string {
 	return policies + ": " + historyCounts(r.Totals)
 }
 
-func (r *historyRestored) text() string {
-	text := some(r.Done, r.noun, r.noun+"s")
+func restoreCountsText(r *service.RestoreCounts) string {
+	text := humanize.Count(r.Done, r.Noun)
 	if r.Failed > 0 {
 		text += fmt.Sprintf(", %d FAILED", r.Failed)
 	}
@@ -123,7 +68,7 @@ func deedsText(d agent.Deeds, t record.Totals) string {
 		text += fmt.Sprintf(", %d saved", d.Saved)
 	}
 	if d.Freed > 0 {
-		text += fmt.Sprintf(", %s freed", report.Size(d.Freed))
+		text += fmt.Sprintf(", %s freed", humanize.Bytes(d.Freed))
 	}
 	if t.Hold > 0 {
 		text += fmt.Sprintf(", %d held", t.Hold)
@@ -154,7 +99,7 @@ func historyCounts(t record.Totals) string {
 func restoredReport(rec record.Record) string {
 	var b strings.Builder
 	for _, t := range rec.Targets {
-		fmt.Fprintf(&b, "RESTORE on %s: %s\n", report.Printable(t.Name), restoredIn(record.Record{Targets: []record.Target{t}}).text())
+		fmt.Fprintf(&b, "RESTORE on %s: %s\n", report.Printable(t.Name), restoreCountsText(service.CountRestored(t)))
 		for _, a := range t.Actions {
 			fmt.Fprintf(&b, "  %-8s %s", report.Printable(a.Outcome), report.Printable(a.Object))
 			if a.Evidence != "" {

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/agent/service"
 )
 
 // What a system said is in the log whole, and acts on no terminal: neither as
@@ -22,7 +24,7 @@ func TestLogTextIsHarmless(t *testing.T) {
 		{"a value", func(l *slog.Logger) { l.Info("action", "evidence", evil) }, `evidence="` + shown + `"`},
 		{"written as a report does", func(l *slog.Logger) { l.Info("action", "evidence", `A\x1b]0;OWNED\x07 B`) }, `evidence="` + shown + `"`},
 		{"an error", func(l *slog.Logger) { l.Info("action", "err", errors.New(evil)) }, `="` + shown + `"`},
-		{"an error that is none", func(l *slog.Logger) { l.Info("action", "err", (*exitError)(nil)) }, "<nil>"},
+		{"an error that is none", func(l *slog.Logger) { l.Info("action", "err", (*service.Error)(nil)) }, "<nil>"},
 		{"a message", func(l *slog.Logger) { l.Info(evil) }, `A\u001b]0;OWNED\x07 B`},
 		{"a key", func(l *slog.Logger) { l.Info("action", evil, 1) }, shown}, //nolint:sloglint // a key of a stranger
 		{"a list", func(l *slog.Logger) { l.Info("action", "names", []string{evil}) }, `names="[` + shown + `]"`},

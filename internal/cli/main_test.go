@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,10 +17,12 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/internal/builtin"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/cli/demo"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/journal"
 	"github.com/mqhk/mqhk/plugins/serve"
 )
@@ -31,12 +34,22 @@ const asMqhk = "MQHK_TEST_AS_MQHK"
 // would otherwise spend a third of a plan computing it.
 const envSelfHash = "MQHK_TEST_SELF_HASH"
 
+var testBuild = cliutil.Build{Builtins: builtin.Plugins(cliutil.Version(""))}
+
+// execute runs a command line as cmd/mqhk does.
+func execute(args []string, stdout, stderr io.Writer) int {
+	return Execute(testBuild, args, stdout, stderr)
+}
+
+// newTestApp returns an app that discards its output.
+func newTestApp() *app { return newApp(testBuild, io.Discard, io.Discard) }
+
 // TestMain lets the test binary be mqhk: in scripts by name, and as the host
 // starts it to serve a built-in plugin.
 func TestMain(m *testing.M) {
 	fakemq.Main()           // the commands of IBM MQ, where it was started as one
 	if !testrun.Nightly() { // the nightly run has the full-size walkthrough
-		demoSize.profile, demoSize.queue, demoSize.threshold, demoSize.pages = "quiet", "REPORTS", "64KiB", "64"
+		demo.UseSmallWorkload()
 	}
 	if sum := os.Getenv(envSelfHash); sum != "" {
 		pluginhost.SelfHash = func() (string, error) { return sum, nil }
@@ -54,11 +67,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	if how := lie(); how != "" && len(os.Args) > 2 && os.Args[1] == "plugin-serve" {
-		serve.Plugin(lying{journal.Plugin{Version: version()}, how})
-		fastexit.With(0)
-	}
-	if len(os.Args) > 2 && os.Args[1] == "plugin-serve" && strings.HasPrefix(os.Args[2], spoiltPrefix) {
-		serveSpoilt(strings.TrimPrefix(os.Args[2], spoiltPrefix), func(p plugins.Plugin) { serve.Plugin(p) })
+		serve.Plugin(lying{journal.Plugin{Version: cliutil.Version("")}, how})
 		fastexit.With(0)
 	}
 	if len(os.Args) > 1 && os.Args[1] == "plugin-serve" {

@@ -29,9 +29,10 @@ func TestManualNamesSettings(t *testing.T) {
 		}
 		return text
 	}
-	plugins := builtinSchemas()
-	holdSettings(t, "connection", connections(), part("\n## connection\n", "\n## "))
-	holdSettings(t, "store", storeSchemas(), part("The other settings are those of the kind:", "\n## "))
+	checks := newTestApp().Service().Checks()
+	plugins := checks.Plugins
+	holdSettings(t, "connection", checks.Connections, part("\n## connection\n", "\n## "))
+	holdSettings(t, "store", checks.Stores, part("The other settings are those of the kind:", "\n## "))
 	for name, ends := range map[string]string{"journal": "\nThe settings of ", "archive": "\n## "} {
 		text := strings.ReplaceAll(part("The settings of `"+name+"`", ends), "\n| `", "\n| `"+name+"` | `")
 		holdSettings(t, "plugin", map[string]schema.Schema{name: plugins[name]}, text)

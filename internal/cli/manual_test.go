@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -46,7 +46,7 @@ var (
 // There is every command and every flag that the manual tells people to type,
 // or the line says that it is not there yet.
 func TestManualNamesCommandsThatThereAre(t *testing.T) {
-	root := newApp(io.Discard, io.Discard).root()
+	root := newTestApp().root()
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	root.InitDefaultVersionFlag()
@@ -115,7 +115,7 @@ func TestManualConfigurationsAreValid(t *testing.T) {
 			if err := os.WriteFile(path, []byte(example[1]), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := policies.Load(checks(), path); err != nil {
+			if _, err := policies.Load(newTestApp().Service().Checks(), path); err != nil {
 				t.Errorf("%s: %v in\n%s", page, err, example[1])
 			}
 		}
@@ -137,7 +137,7 @@ func TestManualTranscriptsAreWhole(t *testing.T) {
 		code int
 		says string
 	}{
-		{exitCritical, "CRITICAL"}, // the format: a few blocks of IBM i
+		{cliutil.ExitCritical, "CRITICAL"}, // the format: a few blocks of IBM i
 		{0, "S0000100.LOG .. S0000101.LOG       2  32.0 MiB  online   delete"},
 	} {
 		path := filepath.Join(t.TempDir(), "shown.mqt")

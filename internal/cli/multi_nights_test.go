@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -156,7 +157,7 @@ func (n *nights) keepHouse(night int) {
 	before := n.extents()
 	want := 0
 	if night == 0 {
-		want = exitCritical // the first run on a target is a plan
+		want = cliutil.ExitCritical // the first run on a target is a plan
 	}
 	var out, problems bytes.Buffer
 	code := execute(n.line("run", "--policy", n.policy, "--apply"), &out, &problems)

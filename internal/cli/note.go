@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -10,16 +11,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
-
-// noting is what the flags of note ask for.
-type noting struct {
-	source
-	segment  string
-	position string
-	member   string
-}
 
 // noteKind is a kind of note with what it tells mqhk.
 type noteKind struct {
@@ -56,10 +50,30 @@ TEXT says which site it is: notes with different texts are of different sites. O
 each the newest counts, and the log is kept for the one that is furthest behind.
 Notes without a text are of one site. A site that is given up keeps the log until
 its note is ended (mqhk note end).`
+
+	pageSetHelp = `Pageset-backup says that the page sets of a queue manager on z/OS were copied while
+it ran. From the mark of that moment on its archive logs are kept, until mqhk note
+end says that the copy is not kept any longer.
+
+Of a sharing group a note is made of every member, or of --member alone. Its mark is
+the oldest RBA that DISPLAY USAGE TYPE(DATASET) shows of the member: the restart RBA,
+that with offline page sets, the one for page set recovery and that of the oldest
+unit of work. They are taken from the group, or from the answers in --transcript:
+then let that job run before the page sets are copied. The values only move forward,
+and an older one keeps more; today's would keep too little. By hand: --member QMA1
+--position 0000002FC0007000.
+
+A stopped member is skipped; its earlier notes still apply. A stand-alone queue
+manager is noted in the same way, or by hand with --position.`
+	shippedHelp = `Shipped says that a log piece was sent to another site. Of a sharing group it says
+that a recovery set was: page set copies, structure backups, the rows of STRBACKUP
+and the archive logs since. From its marks on the archive logs of every member are
+kept. Its marks are those of the newest page set backup that is noted, with which
+the set began: so note it before the next one.`
 )
 
 func (a *app) noteCommand() *cobra.Command {
-	cmd := group("note", "What the site's own jobs did")
+	cmd := cliutil.Group("note", "What the site's own jobs did")
 	cmd.Long = `Note records what backups and other jobs of the site did with a target's log,
 with the marks of that moment: call it at the end of such a job.`
 	for _, k := range noteKinds() {
@@ -70,164 +84,76 @@ with the marks of that moment: call it at the end of such a job.`
 }
 
 func (a *app) noteKindCommand(k noteKind) *cobra.Command {
-	var n noting
+	n := service.NoteRequest{Kind: k.kind}
 	cmd := &cobra.Command{
 		Use:   string(k.kind) + " TARGET [TEXT]",
 		Short: k.short,
 		Long:  k.long,
 		Args:  cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.note(cmd.Context(), n, k.kind, args[0], strings.Join(args[1:], " "))
+			n.Target, n.Text = args[0], strings.Join(args[1:], " ")
+			return a.note(cmd.Context(), n)
 		},
 	}
-	if n.estateFlag(cmd); ofMembers(k.kind) {
-		cmd.Flags().StringVar(&n.transcript, "transcript", "", "take the RBAs from the answers in `FILE`")
-		cmd.Flags().StringVar(&n.member, "member", "", "of a sharing group: of this `MEMBER` alone")
+	addEstateFlag(cmd, &n.Source)
+	if k.kind == ledger.PageSetBackup || k.kind == ledger.Shipped { // noted for each member of a group
+		cmd.Flags().StringVar(&n.Transcript, "transcript", "", "take the RBAs from the answers in `FILE`")
+		cmd.Flags().StringVar(&n.Member, "member", "", "of a sharing group: of this `MEMBER` alone")
 		cmd.MarkFlagsMutuallyExclusive("transcript", "estate")
 	}
-	cmd.Flags().StringVar(&n.segment, "segment", "", "the segment, as `NAME` or LIBRARY/NAME")
-	cmd.Flags().StringVar(&n.position, "position", "", "the `POSITION` in the log, as the platform gives it")
+	cmd.Flags().StringVar(&n.Segment, "segment", "", "the segment, as `NAME` or LIBRARY/NAME")
+	cmd.Flags().StringVar(&n.Position, "position", "", "the `POSITION` in the log, as the platform gives it")
 	return cmd
 }
 
-// noteEntered is a note that was recorded.
-type noteEntered struct {
-	noteListed
-	entered
-}
-
-func (a *app) note(ctx context.Context, n noting, kind ledger.NoteKind, name, text string) error {
-	target, err := a.one(ctx, n.source, name)
+func (a *app) note(ctx context.Context, request service.NoteRequest) error {
+	added, err := a.Service().AddNote(ctx, request)
 	if err != nil {
 		return err
 	}
-	if kind == ledger.PageSetBackup && target.Platform != mq.ZOS {
-		return usage("%s of %s: only z/OS has page sets; a backup of the data is noted as %s", kind, target.Target, ledger.DataBackup)
+	var value any = added
+	if !added.PerMember {
+		value = struct {
+			service.Note
+			service.Receipt
+		}{added.Notes[0], added.Receipt}
 	}
-	fromUsage := kind == ledger.PageSetBackup && n.position == "" && n.segment == "" && n.member == ""
-	if target.Group || fromUsage {
-		return a.noteGroup(ctx, n, kind, target, text)
-	}
-	if n.transcript != "" || n.member != "" {
-		return usage("%s: --transcript and --member are for a sharing group", target.Target)
-	}
-	if err := checkMark(target.Target, kind, &n); err != nil {
-		return err
-	}
-	return a.withLedger(ctx, func(l *ledger.Ledger) error {
-		if markIsTaken(target.Target, kind, n) {
-			var err error
-			if n.segment, n.position, err = target.takeMark(ctx, l); err != nil {
-				return err
-			}
+	return a.PrintResult(value, func() string {
+		var b strings.Builder
+		for _, note := range added.Notes {
+			b.WriteString("noted: " + noteText(note))
 		}
-		note, err := l.AddNote(ctx, ledger.Note{
-			Target: target.Name, At: target.now, Kind: kind, Segment: n.segment,
-			Position: n.position, Text: text, By: whoami(),
-		})
-		if err != nil {
-			return ledgerRefused(err)
-		}
-		where, err := a.entered(ctx, l, target, mark{n.segment, "is the name right?", kind == ledger.DataBackup || kind == ledger.Replayed})
-		if err != nil {
-			return err
-		}
-		listed := listedNote(note, target.now.Location())
-		return a.result(noteEntered{listed, where}, func() string { return "noted: " + noteText(listed) + where.text() })
+		return b.String() + receiptText(added.Receipt)
 	})
 }
 
 func (a *app) noteListCommand() *cobra.Command {
 	var all bool
-	cmd := a.listCommand("List notes that count", func(ctx context.Context, found reachable) error {
-		return a.noteList(ctx, found, all)
+	cmd := a.listCommand("List notes that count", func(ctx context.Context, source service.Source, patterns []string) error {
+		return a.noteList(ctx, source, patterns, all)
 	})
 	cmd.Flags().BoolVar(&all, "all", false, "those that have ended too")
 	return cmd
 }
 
-func (a *app) noteList(ctx context.Context, found reachable, all bool) error {
-	return a.withKnown(ctx, func(l *ledger.Ledger) error {
-		list := []noteListed{}
-		for _, t := range found.targets {
-			if l == nil {
-				break
-			}
-			notes, err := notesOf(ctx, l, t, all)
-			if err != nil {
-				return err
-			}
-			if len(notes) == 0 {
-				continue // its clock need not be asked
-			}
-			now, err := found.clock(ctx, t.Name)
-			if err != nil {
-				return err
-			}
-			for _, n := range notes {
-				list = append(list, listedNote(n, now.Location()))
-			}
+func (a *app) noteList(ctx context.Context, source service.Source, patterns []string, all bool) error {
+	notes, err := a.Service().Notes(ctx, source, patterns, all)
+	if err != nil {
+		return err
+	}
+	return a.PrintResult(notes, func() string {
+		if len(notes) == 0 {
+			return "nothing is noted\n"
 		}
-		return a.result(list, func() string {
-			if len(list) == 0 {
-				return "nothing is noted\n"
-			}
-			var b strings.Builder
-			for _, n := range list {
-				b.WriteString(noteText(n))
-			}
-			return b.String()
-		})
+		var b strings.Builder
+		for _, n := range notes {
+			b.WriteString(noteText(n))
+		}
+		return b.String()
 	})
 }
 
-// notesOf gives the notes of a target, and of the members of a group.
-func notesOf(ctx context.Context, l *ledger.Ledger, target mq.Target, all bool) ([]ledger.Note, error) {
-	read := l.Notes
-	if all {
-		read = l.AllNotes
-	}
-	var list []ledger.Note
-	for _, name := range append([]string{target.Name}, target.Members...) {
-		notes, err := read(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, notes...)
-	}
-	return list, nil
-}
-
-// noteListed is a note as it is listed.
-type noteListed struct {
-	ID       int64      `json:"id"`
-	Target   string     `json:"target"`
-	Kind     string     `json:"kind"`
-	Library  string     `json:"library,omitempty"`
-	Segment  string     `json:"segment,omitempty"`
-	Position string     `json:"position,omitempty"`
-	Text     string     `json:"text,omitempty"`
-	By       string     `json:"by"`
-	At       time.Time  `json:"at"`
-	Ended    *noteEnded `json:"ended,omitempty"`
-}
-
-// noteEnded says since when a note counts no more.
-type noteEnded struct {
-	At   time.Time `json:"at"` // on this machine's clock
-	By   string    `json:"by"`
-	Text string    `json:"text,omitempty"`
-}
-
-func listedNote(n ledger.Note, zone *time.Location) noteListed {
-	listed := noteListed{n.ID, n.Target, string(n.Kind), n.Library, n.Segment, n.Position, n.Text, n.By, n.At.In(zone), nil}
-	if !n.Ended.At.IsZero() {
-		listed.Ended = &noteEnded{n.Ended.At, n.Ended.By, n.Ended.Text}
-	}
-	return listed
-}
-
-func noteText(n noteListed) string {
+func noteText(n service.Note) string {
 	mark := segmentName(n.Library, n.Segment)
 	if n.Position != "" {
 		mark = strings.TrimSpace(mark + " " + n.Position)
@@ -246,4 +172,44 @@ func behind(text string) string {
 		return ""
 	}
 	return ": " + text
+}
+
+func (a *app) noteEndCommand() *cobra.Command {
+	var e service.EndNoteRequest
+	cmd := &cobra.Command{
+		Use:   "end TARGET ID [TEXT]",
+		Short: "A note counts no more: a backup is not kept any longer",
+		Long: `End has a note count no more. A backup of the data that is not kept any longer
+needs no log, so that from the next run on its log may go. With --older all older
+notes of its kind end too: of backups those that were made before; of a backup
+queue manager that is given up all that it had replayed. Notes and their ends stay
+in the ledger; mqhk note list --all shows them.`,
+		Example: `  mqhk note end QM1 17 'tape overwritten'
+  mqhk note end QM1 17 --older`,
+		Args: cobra.RangeArgs(2, 3),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if e.ID, err = strconv.ParseInt(args[1], 10, 64); err != nil {
+				return cliutil.Usagef("%q is not the number of a note: mqhk note list shows them", args[1])
+			}
+			e.Target, e.Text = args[0], strings.Join(args[2:], " ")
+			return a.noteEnd(cmd.Context(), e)
+		},
+	}
+	addEstateFlag(cmd, &e.Source)
+	cmd.Flags().BoolVar(&e.Older, "older", false, "all older notes of its kind too")
+	return cmd
+}
+
+func (a *app) noteEnd(ctx context.Context, request service.EndNoteRequest) error {
+	ended, err := a.Service().EndNote(ctx, request)
+	if err != nil {
+		return err
+	}
+	return a.PrintResult(ended, func() string {
+		var b strings.Builder
+		for _, id := range ended.IDs {
+			fmt.Fprintf(&b, "note %d of %s counts no more\n", id, report.Printable(ended.Target))
+		}
+		return b.String() + receiptText(service.Receipt{Ledger: ended.Ledger})
+	})
 }

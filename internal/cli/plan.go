@@ -11,35 +11,14 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/policies"
 )
 
-// selection says which policies are meant, on which targets.
-type selection struct {
-	source
-	policies  []string
-	targets   []string
-	unlimited bool // stores read the log as fast as it goes
-}
-
-func (s *selection) flags(a *app, cmd *cobra.Command) {
-	cmd.Flags().StringArrayVar(&s.policies, "policy", nil, "policy by `NAME|FILE`; may be given several times (default the configuration's own, else the bundled ones)")
-	cmd.Flags().StringArrayVar(&s.targets, "target", nil, "`PATTERN` platform/name or name of targets; may be given several times (default all)")
-	s.source.flags(cmd, "take the answers recorded in `FILE`, without access to any system")
-	_ = cmd.RegisterFlagCompletionFunc("policy", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return a.policyNames(), cobra.ShellCompDirectiveDefault
-	}) // the flag is there
-}
-
-// limitFlag adds the flag that lets stores take the log as fast as it goes.
-func (s *selection) limitFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&s.unlimited, "no-limit", false, "save as fast as it goes, whatever rate the stores are given")
-}
-
 // planned is what the flags of plan ask for.
 type planned struct {
-	selection
+	service.Selection
 	output   string
 	verbose  bool
 	detailed bool
@@ -68,8 +47,8 @@ planned.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.plan(cmd.Context(), p) },
 	}
-	p.flags(a, cmd)
-	p.limitFlag(cmd)
+	a.addSelectionFlags(cmd, &p.Selection)
+	addNoLimitFlag(cmd, &p.Selection)
 	cmd.Flags().StringVarP(&p.output, "output", "o", "", "put the plan away in `FILE`, which must not exist yet, for mqhk run --plan")
 	cmd.Flags().BoolVarP(&p.verbose, "verbose", "v", false, "a line for each segment instead of one for each range")
 	cmd.Flags().BoolVar(&p.detailed, "detailed-exitcode", false, "exit with 2 when there is something to do")
@@ -79,51 +58,32 @@ planned.`,
 }
 
 func (a *app) plan(ctx context.Context, p planned) error {
-	format, err := a.reportFormat()
+	format, err := a.ReportFormat()
 	if err != nil {
 		return err
 	}
-	if _, err := failing(p.failOn); err != nil {
+	if _, err := service.ParseThreshold(p.failOn); err != nil {
 		return err
 	}
 	need, err := needed(p.need)
 	if err != nil {
 		return err
 	}
-	record, err := a.planRecord(ctx, p, need)
-	unusable := exitOf(err) == exitPlugin && len(record.Targets) > 0 // each with its error
+	record, err := a.Service().Plan(ctx, service.PlanRequest{Selection: p.Selection, BytesToFree: need, SaveTo: p.output})
+	unusable := cliutil.ExitCode(err) == cliutil.ExitPlugin && len(record.Targets) > 0 // each with its error
 	if err != nil && !unusable && !errors.Is(err, run.ErrNothingToKeep) {
 		return err
 	}
 	if format == report.Script {
 		a.warnOfAge(record)
 	}
-	if shown := a.writeReport(record, format, p.verbose); shown != nil {
+	if shown := a.WriteReport(record, format, p.verbose); shown != nil {
 		return shown
 	}
-	if ended := status(record, p); err == nil || exitOf(ended) == exitPlugin && !unusable {
+	if ended := status(record, p); err == nil || cliutil.ExitCode(ended) == cliutil.ExitPlugin && !unusable {
 		return ended
 	}
 	return err
-}
-
-// planRecord plans what was selected, and puts the plan away where it is to be
-// kept. What earlier runs left is read; nothing else is written, not even where
-// there is none yet.
-func (a *app) planRecord(ctx context.Context, p planned, need int64) (record.Record, error) {
-	w, err := a.workOn(ctx, p.selection)
-	if err != nil {
-		return record.Record{}, err
-	}
-	defer w.close()
-	w.need = need
-	if err := w.look(ctx); err != nil {
-		return record.Record{}, err
-	}
-	if p.output == "" {
-		return w.makePlan(ctx)
-	}
-	return w.keepPlan(ctx, p.output)
 }
 
 // needed reads --need: how many bytes of room are wanted; none where it is not
@@ -135,9 +95,9 @@ func needed(text string) (int64, error) {
 	bytes, err := policies.ParseSize(text)
 	switch {
 	case err != nil:
-		return 0, usage("--need: %w", err)
+		return 0, cliutil.Usagef("--need: %w", err)
 	case bytes == 0:
-		return 0, usage("--need %s asks for nothing", text)
+		return 0, cliutil.Usagef("--need %s asks for nothing", text)
 	}
 	return bytes, nil
 }
@@ -157,78 +117,14 @@ func (a *app) warnOfAge(record record.Record) {
 		observed, err := time.Parse(time.RFC3339, t.Observed)
 		if age := time.Since(observed); err == nil && age > oldAnswers && !warned[t.Name] {
 			warned[t.Name] = true
-			a.log.Warn("planned on old answers: record them again before you submit anything", "target", t.Name, "observed", t.Observed, "days", int(age/oldAnswers))
+			a.Log.Warn("planned on old answers: record them again before you submit anything", "target", t.Name, "observed", t.Observed, "days", int(age/oldAnswers))
 		}
 	}
-}
-
-// progress says in the log how far a plan is, for who asks for that level.
-func (a *app) progress() func(target, what string) {
-	return func(target, what string) { a.log.Debug("planning", "target", target, "doing", what) }
-}
-
-// classify gives an error of a run its exit status.
-func classify(err error) error {
-	var (
-		config *run.ConfigError
-		plugin *run.PluginError
-	)
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &config):
-		return &exitError{exitUsage, config.Diagnostics}
-	case errors.Is(err, run.ErrNoTarget):
-		return &exitError{exitUsage, err}
-	case errors.As(err, &plugin):
-		return &exitError{exitPlugin, err}
-	default:
-		return &exitError{exitFailed, err}
-	}
-}
-
-// choose gives the policies that were named; where none was, the
-// configuration's own, and where it has none the bundled ones.
-func choose(configuration *policies.Configuration, named []string) ([]policies.Policy, error) {
-	if len(named) > 0 {
-		chosen, err := configuration.Find(named...)
-		if err != nil {
-			return nil, &exitError{exitUsage, err}
-		}
-		return chosen, nil
-	}
-	if list := own(configuration); len(list) > 0 {
-		return list, nil
-	}
-	return configuration.Policies, nil
-}
-
-// own gives the policies that are the configuration's own.
-func own(configuration *policies.Configuration) []policies.Policy {
-	var list []policies.Policy
-	for _, p := range configuration.Policies {
-		if !p.Bundled {
-			list = append(list, p)
-		}
-	}
-	return list
-}
-
-// failing reads --fail-on.
-func failing(word string) (func(finding.Severity) bool, error) {
-	if word == "never" {
-		return func(finding.Severity) bool { return false }, nil
-	}
-	least, err := finding.ParseSeverity(word)
-	if err != nil || least == finding.Info {
-		return nil, usage("--fail-on %q is none of warning, critical, never", word)
-	}
-	return func(s finding.Severity) bool { return s >= least }, nil
 }
 
 // status gives the exit status of a plan.
 func status(record record.Record, p planned) error {
-	fails, err := failing(p.failOn)
+	threshold, err := service.ParseThreshold(p.failOn)
 	if err != nil {
 		return err
 	}
@@ -240,18 +136,18 @@ func status(record record.Record, p planned) error {
 		}
 		actions = actions || len(t.Actions) > 0
 		for _, f := range t.Findings {
-			critical = critical || fails(f.Severity)
+			critical = critical || threshold.Includes(f.Severity)
 		}
 	}
 	switch {
 	case plugin:
-		return &exitError{exitPlugin, nil}
+		return cliutil.Exit(cliutil.ExitPlugin, nil)
 	case failed:
-		return &exitError{exitFailed, nil}
+		return cliutil.Exit(cliutil.ExitFailed, nil)
 	case critical:
-		return &exitError{exitCritical, nil}
+		return cliutil.Exit(cliutil.ExitCritical, nil)
 	case actions && p.detailed:
-		return &exitError{exitActions, nil}
+		return cliutil.Exit(cliutil.ExitActions, nil)
 	}
 	return nil
 }

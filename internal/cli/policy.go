@@ -7,11 +7,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
 
 func (a *app) policyCommand() *cobra.Command {
-	cmd := group("policy", "What is kept, and what may go")
+	cmd := cliutil.Group("policy", "What is kept, and what may go")
 	var source bool
 	show := &cobra.Command{
 		Use:   "show NAME|FILE...",
@@ -42,7 +45,7 @@ type listed struct {
 
 // policyNames are offered by completion; a broken configuration offers none.
 func (a *app) policyNames() []string {
-	configuration, err := a.configuration()
+	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return nil
 	}
@@ -54,7 +57,7 @@ func (a *app) policyNames() []string {
 }
 
 func (a *app) policyList() error {
-	configuration, err := a.configuration()
+	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
 	}
@@ -66,7 +69,7 @@ func (a *app) policyList() error {
 		}
 		list = append(list, listed{p.Name, origin, p.Description, policies.Digest(p)})
 	}
-	return a.result(list, func() string {
+	return a.PrintResult(list, func() string {
 		var b strings.Builder
 		for _, p := range list {
 			fmt.Fprintf(&b, "%-20s %-24s %s\n", p.Name, p.Origin, p.Description)
@@ -76,11 +79,11 @@ func (a *app) policyList() error {
 }
 
 func (a *app) policyShow(wanted []string, source bool) error {
-	configuration, err := a.configuration()
+	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
 	}
-	chosen, err := choose(configuration, wanted)
+	chosen, err := service.SelectPolicies(configuration, wanted)
 	if err != nil {
 		return err
 	}
@@ -90,85 +93,64 @@ func (a *app) policyShow(wanted []string, source bool) error {
 		if source {
 			written, ok := policies.BundledSource(p.Name)
 			if !ok || !p.Bundled {
-				return usage("policy %s is not bundled: it is written in %s", p.Name, p.At)
+				return cliutil.Usagef("policy %s is not bundled: it is written in %s", p.Name, p.At)
 			}
 			text = written
 		}
 		texts = append(texts, text)
 	}
-	return a.print(strings.Join(texts, "\n"))
+	return a.Print(strings.Join(texts, "\n"))
 }
 
 func (a *app) policyValidate(ctx context.Context, paths []string) error {
+	svc := a.Service()
 	if len(paths) == 0 {
-		configuration, err := a.load(doubting())
+		configuration, err := svc.ValidateConfig(ctx)
 		if err != nil {
 			return err
 		}
-		if err := a.checkTasks(ctx, a.roster(configuration), configuration); err != nil {
-			return err
-		}
-		dir, found := a.configDir()
+		dir, found := svc.FindConfig()
 		if !found {
 			dir = "no configuration directory found; the bundled policies are all there is"
 		}
 		return a.sayValid(configuration, dir)
 	}
-	dir := a.configAmong(paths)
-	checks, err := lockedIn(doubting(), dir)
+	configuration, err := svc.ValidateFiles(ctx, paths)
+	if configuration != nil {
+		if err := configuration.Warnings.Write(a.Stderr, cliutil.UseColor(a.Stderr)); err != nil {
+			return cliutil.Failed(err)
+		}
+	}
 	if err != nil {
-		return err
-	}
-	configuration, err := policies.Load(checks, paths...)
-	if err != nil {
-		return &exitError{exitUsage, err}
-	}
-	if err := configuration.Warnings.Write(a.stderr, a.colour(a.stderr)); err != nil {
-		return &exitError{exitFailed, err}
-	}
-	if err := a.checkTasks(ctx, a.rosterFor(dir, configuration), configuration); err != nil {
 		return err
 	}
 	return a.sayValid(configuration, strings.Join(paths, ", "))
 }
 
 func (a *app) sayValid(configuration *policies.Configuration, where string) error {
-	own := 0
-	for _, p := range configuration.Policies {
-		if !p.Bundled {
-			own++
-		}
-	}
-	return a.print(fmt.Sprintf("valid: %s, %s, %s in %s\n", some(own, "policy", "policies"),
-		some(len(configuration.Targets), "target", "targets"), some(len(configuration.Stores), "store", "stores"), where))
+	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(service.SitePolicies(configuration)), "policy"),
+		humanize.Count(len(configuration.Targets), "target"), humanize.Count(len(configuration.Stores), "store"), where))
 }
 
 func (a *app) policyDiff(older, newer string) error {
-	configuration, err := a.configuration()
+	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
 	}
 	var two [2]policies.Policy
 	for i, wanted := range []string{older, newer} {
-		found, err := choose(configuration, []string{wanted})
+		found, err := service.SelectPolicies(configuration, []string{wanted})
 		if err != nil {
 			return err
 		}
 		if len(found) != 1 {
-			return usage("%s holds %d policies: name one", wanted, len(found))
+			return cliutil.Usagef("%s holds %d policies: name one", wanted, len(found))
 		}
 		two[i] = found[0]
 	}
 	lines := policies.Diff(two[0], two[1])
 	if len(lines) == 0 {
-		return a.print("no difference in meaning\n")
+		return a.Print("no difference in meaning\n")
 	}
-	return a.print(strings.Join(lines, "\n") + "\n")
-}
-
-func some(n int, one, more string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, more)
+	return a.Print(strings.Join(lines, "\n") + "\n")
 }

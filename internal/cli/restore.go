@@ -3,32 +3,20 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent"
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// restoring is what the flags of archive restore ask for.
-type restoring struct {
-	selection
-	store  string
-	needed bool
-	need   string
-	until  string
-	dry    bool
-}
-
 func (a *app) archiveRestoreCommand() *cobra.Command {
-	var r restoring
+	var r service.RestoreRequest
 	cmd := &cobra.Command{
 		Use:   "restore TARGET [SEGMENT]...",
 		Short: "Bring segments back from the stores, and hold them",
@@ -53,122 +41,22 @@ With --dry-run it prints the statements and changes nothing.`,
 			return a.archiveRestore(cmd.Context(), r, args[0], args[1:])
 		},
 	}
-	r.estateFlag(cmd)
-	cmd.Flags().StringVar(&r.store, "store", "", "take copies from store `NAME` only")
-	cmd.Flags().BoolVar(&r.needed, "needed", false, "all that a restart or a rebuild reads and that is not on the system")
-	cmd.Flags().StringVar(&r.need, "for", "", "what a `RECOVERY` reads and is not on the system: restart or media")
-	cmd.Flags().StringVar(&r.until, "until", "", "`TIME` until which they are held at most, as 7d or 2026-06-04T12:00:00+02:00 (default 7d)")
-	cmd.Flags().BoolVar(&r.dry, "dry-run", false, "print what would be sent, and change nothing")
+	addEstateFlag(cmd, &r.Source)
+	cmd.Flags().StringVar(&r.Store, "store", "", "take copies from store `NAME` only")
+	cmd.Flags().BoolVar(&r.Needed, "needed", false, "all that a restart or a rebuild reads and that is not on the system")
+	cmd.Flags().StringVar(&r.For, "for", "", "what a `RECOVERY` reads and is not on the system: restart or media")
+	cmd.Flags().StringVar(&r.Until, "until", "", "`TIME` until which they are held at most, as 7d or 2026-06-04T12:00:00+02:00 (default 7d)")
+	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "print what would be sent, and change nothing")
 	return cmd
 }
 
-// check wants one way to say what is to be restored.
-func (r restoring) check(segments []string) error {
-	asked := 0
-	for _, given := range []bool{r.needed, r.need != "", len(segments) > 0} {
-		if given {
-			asked++
-		}
-	}
-	kind := recovery.ParseNeedKind(r.need)
-	switch {
-	case asked != 1:
-		return usage("say what to restore: segments by name, --needed, or --for restart or media")
-	case r.need != "" && kind != recovery.Restart && kind != recovery.Media:
-		return usage("--for %q is none of restart, media", r.need)
-	}
-	return nil
-}
-
-func (a *app) archiveRestore(ctx context.Context, r restoring, name string, segments []string) error {
-	if err := r.check(segments); err != nil {
-		return err
-	}
-	r.targets = []string{name}
-	w, err := a.newWork(ctx, a.emergencyConfiguration(), r.selection)
-	if err != nil {
-		return err
-	}
-	defer w.close()
-	order, err := w.restoreOrder(ctx, r, name, segments)
-	if err != nil {
-		return err
-	}
-	list, err := run.Restore(ctx, order)
-	badArgument := errors.Is(err, run.ErrNoCopy) || errors.Is(err, run.ErrNoRange)
-	if !r.dry && !badArgument {
-		command := strings.Join(append([]string{"archive restore"}, order.Segments...), " ")
-		if r.need != "" {
-			command += " --for " + r.need
-		}
-		a.recordResult(ctx, command, order.Target.Name, cmp.Or(err, firstFailure(list)))
-	}
+func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest, target string, segments []string) error {
+	request.Target, request.Segments = target, segments
+	list, err := a.Service().Restore(ctx, request)
 	if len(list) == 0 && err == nil {
-		return a.result([]restoredRow{}, func() string { return "all that a recovery reads is on the system\n" })
+		return a.PrintResult([]restoredRow{}, func() string { return "all that a recovery reads is on the system\n" })
 	}
-	if shown := a.showRestored(list); shown != nil {
-		return shown
-	}
-	switch {
-	case badArgument:
-		return &exitError{exitUsage, err}
-	case err != nil:
-		return ledgerFailed(err)
-	}
-	return restoreStatus(list)
-}
-
-// restoreOrder opens what a restore needs: nothing is written in a dry run.
-func (w *work) restoreOrder(ctx context.Context, r restoring, name string, segments []string) (run.RestoreOrder, error) {
-	none := run.RestoreOrder{}
-	if len(w.found.targets) != 1 {
-		return none, usage("%q is not one target but %s", name, names(w.found.targets))
-	}
-	target := w.found.targets[0]
-	if w.found.recorded[target.Name] {
-		return none, usage("%s is a recorded transcript: nothing can be restored there", target)
-	}
-	if _, known := w.known.Stores[r.store]; r.store != "" && !known {
-		return none, usage("--store %q is not in the configuration", r.store)
-	}
-	order := run.RestoreOrder{Target: target, Needed: r.needed || r.need != "", For: recovery.ParseNeedKind(r.need), Store: r.store}
-	var err error
-	if order.Segments, err = extentsOf(target, segments); err != nil {
-		return none, usage("%v", err)
-	}
-	if r.until != "" {
-		now, err := w.found.clock(ctx, target.Name)
-		if err != nil {
-			return none, err
-		}
-		if order.Until, err = untilTime(r.until, now); err != nil {
-			return none, err
-		}
-	}
-	mode := connect.Plan
-	if !r.dry {
-		mode = connect.Apply
-		w.mayFinish(agent.DefaultStop)
-		if w.known.Ledger, err = w.openLedger(ctx); err != nil {
-			w.log.Warn("cannot write the ledger", "err", err)
-		}
-	}
-	if w.known.Ledger == nil {
-		w.known.Ledger = w.optionalLedger(ctx)
-	}
-	w.found.know(w.known)
-	order.Order, err = w.order(mode)
-	return order, err
-}
-
-// firstFailure returns the first segment that could not be restored, or nil.
-func firstFailure(list []run.Restored) error {
-	for _, one := range list {
-		if one.State == plugins.Failed {
-			return fmt.Errorf("%s: %s", one.Name(), one.Evidence)
-		}
-	}
-	return nil
+	return cmp.Or(a.showRestored(list), err, restoreStatus(list))
 }
 
 // restoredRow is a segment as it is shown.
@@ -197,7 +85,7 @@ func (a *app) showRestored(list []run.Restored) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	return a.result(rows, func() string { return restoredText(rows) })
+	return a.PrintResult(rows, func() string { return restoredText(rows) })
 }
 
 func restoredText(rows []restoredRow) string {
@@ -233,9 +121,9 @@ func restoreStatus(list []run.Restored) error {
 	}
 	switch {
 	case open && done:
-		return &exitError{exitCritical, nil}
+		return cliutil.Exit(cliutil.ExitCritical, nil)
 	case open:
-		return &exitError{exitFailed, nil}
+		return cliutil.Exit(cliutil.ExitFailed, nil)
 	}
 	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 // A signal ends a run that is stuck where no context reaches: a transcript
@@ -35,8 +37,8 @@ func TestSignalWhileReading(t *testing.T) {
 				t.Fatal(err)
 			}
 			var exit *exec.ExitError
-			if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != exitInterrupted {
-				t.Errorf("ended with %v, want exit status %d", err, exitInterrupted)
+			if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != cliutil.ExitInterrupted {
+				t.Errorf("ended with %v, want exit status %d", err, cliutil.ExitInterrupted)
 			}
 		})
 	}

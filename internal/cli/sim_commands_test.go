@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -159,7 +160,7 @@ func TestStandInCommandsAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	var problems strings.Builder
-	if code := execute([]string{"sim", "--estate", estate, "commands", filepath.Join(dir, "bin")}, &problems, &problems); code != exitUsage {
+	if code := execute([]string{"sim", "--estate", estate, "commands", filepath.Join(dir, "bin")}, &problems, &problems); code != cliutil.ExitUsage {
 		t.Errorf("over another command: exit %d: %s", code, problems.String())
 	}
 }

@@ -8,8 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/logsize"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -25,7 +26,7 @@ type sizing struct {
 }
 
 func (a *app) sizeCommand() *cobra.Command {
-	cmd := group("size", "How large something has to be")
+	cmd := cliutil.Group("size", "How large something has to be")
 	cmd.AddCommand(a.sizeLogCommand())
 	return cmd
 }
@@ -100,30 +101,30 @@ func (a *app) sizeLog(s *sizing) error {
 	size, err := logsize.Of(s.load)
 	switch {
 	case errors.Is(err, logsize.ErrTooLarge):
-		return &exitError{exitFailed, err}
+		return cliutil.Failed(err)
 	case err != nil:
-		return usage("%w", err)
+		return cliutil.Usagef("%w", err)
 	}
 	result := sizeResult{
 		Schema: sizeSchema, Type: s.kind, Pages: size.FilePages, Primary: size.Primary, Secondary: size.Secondary,
 		Average: size.Average, Peak: size.Peak, Checkpoint: size.Checkpoint.Seconds(), Span: size.Span, Need: size.Need,
 		PerDay: size.PerDay, Files: size.Files, FileSystem: size.FileSystem, Steps: size.Steps,
 	}
-	return a.result(result, func() string { return sizeText(result) })
+	return a.PrintResult(result, func() string { return sizeText(result) })
 }
 
 // read turns the flags' texts into a load.
 func (s *sizing) read() error {
 	var err error
 	if s.load.Length, err = policies.ParseSize(s.length); err != nil {
-		return usage("--length: %w", err)
+		return cliutil.Usagef("--length: %w", err)
 	}
 	for name, d := range map[string]*time.Duration{
 		"longest": &s.load.Longest, "checkpoint": &s.load.Checkpoint, "images": &s.load.Images, "keep": &s.load.Keep,
 	} {
 		if text := *s.times[name]; text != "" {
 			if *d, err = policies.ParseDuration(text); err != nil {
-				return usage("--%s: %w", name, err)
+				return cliutil.Usagef("--%s: %w", name, err)
 			}
 		}
 	}
@@ -132,19 +133,19 @@ func (s *sizing) read() error {
 	case "linear":
 		s.load.Linear = true
 	default:
-		return usage("--type %q is neither circular nor linear", s.kind)
+		return cliutil.Usagef("--type %q is neither circular nor linear", s.kind)
 	}
 	if s.load.Puts == 0 && s.load.Gets == 0 {
-		return usage("--puts is needed: how many messages are put a second")
+		return cliutil.Usagef("--puts is needed: how many messages are put a second")
 	}
 	if *s.times["longest"] == "" {
-		return usage("--longest is needed: how long the longest unit of work is, the N of the formulas, which all of the log depends on")
+		return cliutil.Usagef("--longest is needed: how long the longest unit of work is, the N of the formulas, which all of the log depends on")
 	}
 	if s.load.Linear && s.load.Images == 0 {
-		return usage("--images is needed for a linear log: how often media images of all queues are taken. Without them no extent is ever free, and no file system is large enough")
+		return cliutil.Usagef("--images is needed for a linear log: how often media images of all queues are taken. Without them no extent is ever free, and no file system is large enough")
 	}
 	if !s.load.Linear && (s.load.Depth != 0 || s.load.Images != 0 || s.load.Keep != 0) {
-		return usage("--depth, --images and --keep are of a linear log: a circular one has no media images")
+		return cliutil.Usagef("--depth, --images and --keep are of a linear log: a circular one has no media images")
 	}
 	return nil
 }
@@ -154,14 +155,18 @@ func sizeText(r sizeResult) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Log:\n   LogPrimaryFiles=%d\n   LogSecondaryFiles=%d\n   LogFilePages=%d\n   LogType=%s\n\n",
 		r.Primary, r.Secondary, r.Pages, strings.ToUpper(r.Type))
+	noun := "files"
+	if r.Files == 1 {
+		noun = "file"
+	}
 	flag := "-lc"
 	if r.Type == "linear" {
 		flag = "-ll"
 	}
 	fmt.Fprintf(&b, "The same for crtmqm: %s -lf %d -lp %d -ls %d. LogFilePages can't be changed later, the\ncounts change at a restart.\n\n",
 		flag, r.Pages, r.Primary, r.Secondary)
-	fmt.Fprintf(&b, "%s in active/, %s: what the file system must hold.\n", counted(int(r.Files), "file"), report.Size(r.FileSystem))
-	fmt.Fprintf(&b, "%.1f extents a day, %s of log a second on average.\n\nHow it comes about\n", r.PerDay, report.Size(r.Average))
+	fmt.Fprintf(&b, "%s in active/, %s: what the file system must hold.\n", humanize.Comma(r.Files)+" "+noun, humanize.Bytes(r.FileSystem))
+	fmt.Fprintf(&b, "%.1f extents a day, %s of log a second on average.\n\nHow it comes about\n", r.PerDay, humanize.Bytes(r.Average))
 	for _, s := range r.Steps {
 		fmt.Fprintf(&b, "  %s: %s\n      %s\n    = %s\n    by: %s\n", s.What, s.Result, s.Formula, s.Numbers, s.Rule)
 	}

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 func sized(t *testing.T, want int, args ...string) (out, problems string) {
@@ -41,12 +43,12 @@ func TestSizeLogJSON(t *testing.T) {
 func TestSizeLogRefuses(t *testing.T) {
 	load := func(more ...string) []string { return append([]string{"--puts", "1", "--longest", "1m"}, more...) }
 	for want, commands := range map[int][][]string{
-		exitUsage: {
+		cliutil.ExitUsage: {
 			{}, {"--longest", "1m"}, {"--puts", "1"}, {"--puts", "1", "--longest", "soon"},
 			load("--puts", "-1"), load("--length", "2"), load("--type", "replicated"), load("--type", "linear"),
 			load("--type", "linear", "--depth", "5", "--keep", "1h"), load("--depth", "5"), load("--burst", "0.5"), load("--format", "script"),
 		},
-		exitFailed: {{"--puts", "1000", "--longest", "1000h"}},
+		cliutil.ExitFailed: {{"--puts", "1000", "--longest", "1000h"}},
 	} {
 		for _, args := range commands {
 			if _, problems := sized(t, want, args...); !strings.HasPrefix(problems, "mqhk: ") {

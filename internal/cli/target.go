@@ -2,59 +2,54 @@ package cli
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/replay"
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/policies"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 func (a *app) targetCommand() *cobra.Command {
-	cmd := group("target", "The queue managers that mqhk knows")
+	cmd := cliutil.Group("target", "The queue managers that mqhk knows")
 	cmd.AddCommand(a.targetListCommand(), a.targetCheckCommand(), a.targetRecordCommand())
 	return cmd
 }
 
 func (a *app) targetListCommand() *cobra.Command {
-	var s selection
+	var s service.Selection
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List targets as patterns name them",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			configuration, err := a.configuration()
+			targets, err := a.Service().Targets(cmd.Context(), s.Source, s.Targets)
 			if err != nil {
 				return err
 			}
-			found, err := a.targets(cmd.Context(), configuration, s.source, s.targets)
-			if err != nil {
-				return err
-			}
-			list := make([]string, len(found.targets))
-			for i, t := range found.targets {
+			list := make([]string, len(targets))
+			for i, t := range targets {
 				list[i] = t.String()
 			}
-			return a.result(list, func() string { return strings.Join(list, "\n") + "\n" })
+			return a.PrintResult(list, func() string { return strings.Join(list, "\n") + "\n" })
 		},
 	}
-	cmd.Flags().StringArrayVar(&s.targets, "target", nil, "`PATTERN` platform/name or name; may be given several times (default all)")
-	s.source.flags(cmd, "list the targets recorded in `FILE`")
+	cmd.Flags().StringArrayVar(&s.Targets, "target", nil, "`PATTERN` platform/name or name; may be given several times (default all)")
+	addSourceFlags(cmd, &s.Source, "list the targets recorded in `FILE`")
 	return cmd
 }
 
 // recording is what the flags of target record ask for.
 type recording struct {
-	selection
+	service.Selection
 	output    string
 	anonymise bool
 }
@@ -71,106 +66,29 @@ and queues become pseudonyms; the plan on it is the same plan, renamed.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.record(cmd.Context(), r) },
 	}
-	r.flags(a, cmd)
+	a.addSelectionFlags(cmd, &r.Selection)
 	cmd.Flags().StringVarP(&r.output, "output", "o", "", "write to `FILE`, which must not exist yet (default standard output)")
 	cmd.Flags().BoolVar(&r.anonymise, "anonymise", false, "replace names by pseudonyms")
 	return cmd
 }
 
 func (a *app) record(ctx context.Context, r recording) error {
-	w, err := a.workOn(ctx, r.selection)
+	recorded, err := a.Service().RecordTranscript(ctx, r.Selection, r.anonymise)
 	if err != nil {
 		return err
 	}
-	defer w.close()
-	if len(r.policies) == 0 {
-		w.chosen = policies.Bundled(checks())
-	}
-	if len(w.found.targets) != 1 {
-		return usage("one target is recorded at a time: name it with --target; there are %s", names(w.found.targets))
-	}
-	if err := w.look(ctx); err != nil {
-		return err
-	}
-	recorded, err := w.transcript(ctx)
-	if err != nil {
-		return err
-	}
-	if r.anonymise {
-		key := make([]byte, 32)
-		_, _ = rand.Read(key) // never fails (crypto/rand)
-		if recorded, err = transcript.Anonymise(recorded, key); err != nil {
-			return &exitError{exitFailed, fmt.Errorf("anonymising: %w", err)}
-		}
-	}
-	comment := ""
-	if t := w.found.targets[0]; w.found.simulated[t.Name] && !r.anonymise {
-		comment = "# " + t.Name + " is a queue manager of a simulated estate.\n"
-	}
-	return a.writeTranscript(commented{comment, recorded}, r.output)
-}
-
-// commented is a transcript with a comment before its first block.
-type commented struct {
-	comment string
-	t       *transcript.Transcript
-}
-
-// WriteTo writes both.
-func (c commented) WriteTo(w io.Writer) (int64, error) {
-	n, err := io.WriteString(w, c.comment)
-	if err != nil {
-		return int64(n), err
-	}
-	more, err := c.t.WriteTo(w)
-	return int64(n) + more, err
-}
-
-// transcript plans the one target and keeps what it was asked, the host included.
-func (w *work) transcript(ctx context.Context) (*transcript.Transcript, error) {
-	target := w.found.targets[0]
-	kept := replay.Record(w.found.dial[target.Name], target)
-	w.found.dial[target.Name] = noticing{kept, target}
-	w.recording = true
-	record, err := w.makePlan(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range record.Targets {
-		if t.Error != "" {
-			return nil, &exitError{exitPlugin, fmt.Errorf("target %s: %s", target, t.Error)}
-		}
-	}
-	return kept.Transcript(), nil
-}
-
-// noticing asks for the notes at once, which no plan on this platform may ask
-// for: the record holds all that the host knew.
-type noticing struct {
-	*replay.Recording
-	target mq.Target
-}
-
-// Reader opens the connection and asks.
-func (n noticing) Reader(ctx context.Context) (connect.Reader, error) {
-	reader, err := n.Recording.Reader(ctx)
-	if err != nil {
-		return nil, err
-	}
-	q := mq.Question{Language: mq.Note, QueueManager: n.target.Name, Text: observe.NotesQuestion}
-	_, _ = reader.Ask(ctx, q) // what came of it is in the record
-	return reader, nil
+	return a.writeTranscript(recorded, r.output)
 }
 
 // writeTranscript writes to a new file, or to standard output. What an
 // administrator recorded before is never written over.
 func (a *app) writeTranscript(t io.WriterTo, name string) error {
 	if name == "" {
-		return failedWriting(t.WriteTo(a.stdout))
+		return failedWriting(t.WriteTo(a.Stdout))
 	}
 	file, err := os.OpenFile(filepath.Clean(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return &exitError{exitFailed, fmt.Errorf("writing the transcript: %w", err)}
+		return cliutil.Failed(fmt.Errorf("writing the transcript: %w", err))
 	}
 	if err := writeAndClose(t, file); err != nil {
 		_ = os.Remove(name) // half a transcript is none
@@ -191,5 +109,119 @@ func failedWriting(_ int64, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &exitError{exitFailed, fmt.Errorf("writing the transcript: %w", err)}
+	return cliutil.Failed(fmt.Errorf("writing the transcript: %w", err))
+}
+
+// checking is what the flags of target check ask for.
+type checking struct {
+	service.CheckRequest
+	strict bool
+}
+
+func (a *app) targetCheckCommand() *cobra.Command {
+	var c checking
+	cmd := &cobra.Command{
+		Use:   "check [PATTERN]...",
+		Short: "Test every authority and fact that is needed, without changing anything",
+		Long: `Check asks each target for what the tasks of the configuration need there: the
+facts of a plan, and the authorities for what they do. It asks displays alone,
+and prints the commands that give what is missing, for somebody who may give
+it. A target for which there is no task is checked for everything.
+
+What is wanted is not needed to work: without it each plan says what it could
+not check. Exit status 0: all that is needed is there, or nobody could tell;
+1: something is missing, or a target answered nothing at all. With --strict what
+is wanted, and what nobody could tell, counts as needed.`,
+		Example: `  mqhk target check
+  mqhk target check --estate estate --user MQHK ORDERS`,
+		RunE: func(cmd *cobra.Command, args []string) error { return a.check(cmd.Context(), c, args) },
+	}
+	addSourceFlags(cmd, &c.Source, "look at the answers recorded in `FILE`")
+	cmd.Flags().StringVar(&c.User, "user", "", "ask as the user `PROFILE` (with --estate; in a configuration the connection says it)")
+	cmd.Flags().BoolVar(&c.strict, "strict", false, "count what is only wanted, and what nobody could tell")
+	return cmd
+}
+
+func (a *app) check(ctx context.Context, c checking, patterns []string) error {
+	c.Targets = patterns
+	result, err := a.Service().CheckTargets(ctx, c.CheckRequest)
+	if err != nil {
+		return err
+	}
+	if err := a.PrintResult(result, func() string { return checkText(result) }); err != nil {
+		return err
+	}
+	if result.Failed(c.strict) {
+		return cliutil.Exit(cliutil.ExitFailed, nil)
+	}
+	return nil
+}
+
+// checkText gives what was found for people: each row with its verdict, then
+// the commands that give what is missing.
+func checkText(r service.CheckReport) string {
+	var b strings.Builder
+	for _, t := range r.Targets {
+		if t.Unresponsive {
+			fmt.Fprintf(&b, "%s ANSWERED NOTHING: what follows says nothing of it.\n", report.Printable(t.Name))
+		}
+	}
+	for _, t := range r.Targets {
+		section(&b, t.Name, t.Checks)
+		ask(&b, "To give it what is missing, submit:", t.Checks)
+	}
+	section(&b, "this machine", r.Host)
+	ask(&b, "To give mqhk what is missing:", r.Host)
+	return b.String()
+}
+
+func section(b *strings.Builder, title string, rows []platform.Checked) {
+	there := 0
+	for _, row := range rows {
+		if row.Verdict == platform.Yes {
+			there++
+		}
+	}
+	fmt.Fprintf(b, "%s: %d of %d there\n", report.Printable(title), there, len(rows))
+	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	for _, row := range rows {
+		degree := "needed"
+		if row.Wanted {
+			degree = "wanted"
+		}
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", row.Verdict, degree, uses(row.For), report.Printable(row.What))
+		if row.Detail != "" && row.Verdict != platform.Yes {
+			fmt.Fprintf(w, "  \t\t\t  %s\n", report.Printable(row.Detail))
+		}
+	}
+	_ = w.Flush() // into memory
+	b.WriteString("\n")
+}
+
+func uses(list []platform.Use) string {
+	words := make([]string, len(list))
+	for i, u := range list {
+		words[i] = string(u)
+	}
+	return strings.Join(words, " ")
+}
+
+// ask lists the commands that rows ask for, each once.
+func ask(b *strings.Builder, title string, rows []platform.Checked) {
+	var commands []string
+	for _, row := range rows {
+		for _, text := range row.Grant {
+			if !slices.Contains(commands, text) {
+				commands = append(commands, text)
+			}
+		}
+	}
+	if len(commands) == 0 {
+		return
+	}
+	b.WriteString(title + "\n")
+	for _, text := range commands {
+		b.WriteString("  " + report.Printable(text) + "\n")
+	}
+	b.WriteString("\n")
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -62,7 +64,7 @@ func TestTwoAppliesAtOnce(t *testing.T) {
 	t.Logf("of %d, %d worked, and %d were told that the other is at it", 2*times, rounds, refused)
 
 	// The applies above may never overlap, so also test against a lease that is held.
-	book, err := ledger.Open(t.Context(), k.path("state", ledgerName), ledger.Options{})
+	book, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{})
 	k.must(err)
 	defer book.Close()
 	_, err = book.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: run.ApplyTask, Run: "other", By: "a test", For: time.Hour})
@@ -109,7 +111,7 @@ func (k *killing) ended(p *process) (outcome, said string) {
 			}
 		}
 	}
-	want := map[string][]int{"worked": {0}, "": {0}, "refused": {exitFailed, exitCritical}}[outcome]
+	want := map[string][]int{"worked": {0}, "": {0}, "refused": {cliutil.ExitFailed, cliutil.ExitCritical}}[outcome]
 	if !slices.Contains(want, status) {
 		k.t.Errorf("%s, exit %d: %s", outcome, status, text)
 	}
@@ -129,7 +131,7 @@ func TestAgentAndApplyAtOnce(t *testing.T) {
   }`, last.Minute())).Replace(siteConfiguration[strings.Index(siteConfiguration, `policy "images"`):strings.Index(siteConfiguration, `policy "saves"`)])
 	k.must(os.WriteFile(k.path("mqhk.d", "nightly.hcl"), []byte(nightly), 0o600))
 	past := last.Add(-3 * time.Hour)
-	book, err := ledger.Open(t.Context(), k.path("state", ledgerName), ledger.Options{Clock: func() time.Time { return past }})
+	book, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
 	k.must(err)
 	k.must(book.Missed(t.Context(), ledger.Firing{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
 	k.must(book.Close())

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 // An apply that is frozen in the middle of its work and wakes when its claim is
@@ -83,7 +85,7 @@ func (k *killing) freeze(aim func() bool, more ...string) (p *process, log strin
 		status := p.status()
 		said, err := os.ReadFile(log)
 		k.must(err)
-		if late := bytes.Contains(said, []byte("the lease is lost")); status != 0 && status != exitCritical && !late { // on a slow machine
+		if late := bytes.Contains(said, []byte("the lease is lost")); status != 0 && status != cliutil.ExitCritical && !late { // on a slow machine
 			k.t.Fatalf("exit %d before it could be frozen: %s", status, said)
 		}
 		k.runOut()
@@ -118,7 +120,7 @@ func (p *process) running() bool {
 // still in the middle of a change keeps them all from it.
 func (k *killing) ledgerFree() bool {
 	k.t.Helper()
-	l, err := ledger.Open(k.t.Context(), k.path("state", ledgerName), ledger.Options{BusyTimeout: 100 * time.Millisecond})
+	l, err := ledger.Open(k.t.Context(), k.path("state", service.LedgerDirName), ledger.Options{BusyTimeout: 100 * time.Millisecond})
 	if err == nil {
 		_, err = l.Claim(k.t.Context(), ledger.Firing{Target: "PROBE", Task: "none", Run: "probe", By: "a test", For: time.Nanosecond})
 		err = errors.Join(err, l.Close())

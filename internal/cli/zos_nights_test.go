@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"io"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -18,6 +17,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/cli/demo"
+	simcli "github.com/mqhk/mqhk/internal/cli/sim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
@@ -59,7 +60,7 @@ func TestZOSNights(t *testing.T) {
 type groupNights struct {
 	*testing.T
 	dir     string
-	estate  *simulated
+	estate  string
 	start   time.Time
 	end     time.Time
 	profile workload.Profile
@@ -77,7 +78,7 @@ const largeQueue = "LARGE"
 
 func newGroupNights(t *testing.T, policy string) *groupNights {
 	n := &groupNights{T: t, dir: t.TempDir(), start: time.Date(2026, 1, 5, 18, 40, 0, 0, time.UTC)}
-	n.estate = &simulated{app: newApp(io.Discard, io.Discard), dir: filepath.Join(n.dir, "estate")}
+	n.estate = filepath.Join(n.dir, "estate")
 	n.sim("init", "QSG1", "--platform", "zos", "--members", "QM01,QM02", "--backup-member", "QMBK", "--configure", "--no-sync",
 		"--zone", "UTC", "--start", n.start.Format("2006-01-02T15:04:05"), "--log-size", "64KiB", "--active-logs", "36", "--maxarch", "1000",
 		"--dsblock", "8KiB", "--smds-primary", "1MiB")
@@ -121,12 +122,12 @@ func (n *groupNights) mqhk(args ...string) string {
 
 func (n *groupNights) sim(args ...string) string {
 	n.Helper()
-	return n.mqhk(append([]string{"sim", "--estate", n.estate.dir}, args...)...)
+	return n.mqhk(append([]string{"sim", "--estate", n.estate}, args...)...)
 }
 
 func (n *groupNights) on(do func(*sim.Estate) error) {
 	n.Helper()
-	if err := n.estate.work(n.Context(), do); err != nil {
+	if err := simcli.Update(n.Context(), newTestApp().App, n.estate, do); err != nil {
 		n.Fatal(err)
 	}
 }
@@ -136,9 +137,9 @@ func (n *groupNights) on(do func(*sim.Estate) error) {
 // over 80% full for two hours.
 func (n *groupNights) serve(nights int) {
 	n.end = n.start.AddDate(0, 0, nights-1).Add(7*time.Hour + 45*time.Minute)
-	run := simulation{estate: n.estate, until: n.end, onRun: n.record}
+	run := simcli.AgentSimulation{App: newTestApp().App, Estate: n.estate, Until: n.end, OnRun: n.record}
 	job := func(after time.Duration, do func()) {
-		run.jobs = append(run.jobs, siteJob{n.start.Add(after), func(context.Context) error { do(); return nil }})
+		run.Jobs = append(run.Jobs, simcli.SiteJob{At: n.start.Add(after), Run: func(context.Context) error { do(); return nil }})
 	}
 	job(time.Minute, n.fillDataSet)
 	job(5*time.Minute, n.backUpPageSets)
@@ -146,9 +147,8 @@ func (n *groupNights) serve(nights int) {
 	for after := testrun.Pick(3*time.Hour, 6*time.Hour) + 5*time.Minute; n.start.Add(after).Before(n.end); after += testrun.Pick(3*time.Hour, 12*time.Hour) {
 		job(after, n.backUpPageSets)
 	}
-	a := newApp(io.Discard, io.Discard)
-	a.config, a.state = filepath.Join(n.dir, "mqhk.d"), filepath.Join(n.dir, "state")
-	if err := run.run(n.Context(), a, selection{}); err != nil {
+	run.App.ConfigPath, run.App.StateDir = filepath.Join(n.dir, "mqhk.d"), filepath.Join(n.dir, "state")
+	if err := run.Run(n.Context()); err != nil {
 		n.Fatal(err)
 	}
 }
@@ -174,10 +174,11 @@ func (n *groupNights) backUpPageSets() {
 
 // record collects the commands of a run and fails on a run that did not succeed.
 func (n *groupNights) record(f agent.Firing, record record.Record) error {
-	if err := checkRun(record); err != nil {
+	if err := demo.CheckRun(record); err != nil {
 		return err
 	}
-	if t := record.Targets[0]; !hasFinding(t, finding.FirstRun) {
+	isFirstRun := func(f finding.Finding) bool { return f.Code == finding.FirstRun }
+	if t := record.Targets[0]; !slices.ContainsFunc(t.Findings, isFirstRun) {
 		for _, a := range t.Actions {
 			if a.Outcome == string(plugins.Done) {
 				n.done = append(n.done, doneCommand{f.At, a.QueueManager, a.Command})

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
 // sharingSite gives a system on which the group QSG1 runs, and the transcript of
@@ -73,7 +74,7 @@ func TestZOSPage(t *testing.T) {
 func plannedJSON(t *testing.T, policy, script string) any {
 	t.Helper()
 	var out, problems bytes.Buffer
-	if code := execute([]string{"plan", "--policy", policy, "--transcript", script, "--format", "json"}, &out, &problems); code != 0 && code != exitCritical {
+	if code := execute([]string{"plan", "--policy", policy, "--transcript", script, "--format", "json"}, &out, &problems); code != 0 && code != cliutil.ExitCritical {
 		t.Fatalf("exit status %d: %s", code, &problems)
 	}
 	var report map[string]any
@@ -115,7 +116,7 @@ func TestZOSFailedStep(t *testing.T) {
 	}
 	t.Setenv("XDG_CONFIG_HOME", dir)
 	var out bytes.Buffer
-	if code := execute([]string{"plan", "--policy", "conservative", "--transcript", script, "--verbose"}, &out, &problems); code != exitCritical {
+	if code := execute([]string{"plan", "--policy", "conservative", "--transcript", script, "--verbose"}, &out, &problems); code != cliutil.ExitCritical {
 		t.Errorf("exit status %d: %s", code, &problems)
 	}
 	for _, says := range []string{header, zos.BackupTable, "would RECOVER work right now: not known"} {

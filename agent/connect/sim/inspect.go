@@ -1,0 +1,44 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+)
+
+
+// Targets returns the targets of the estate in dir.
+func Targets(ctx context.Context, dir string) ([]mq.Target, error) {
+	estate, err := sim.Look(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	return estate.Targets(), estate.Close(ctx)
+}
+
+// Now returns the simulated time of a target in the estate in dir.
+func Now(ctx context.Context, dir, target string) (time.Time, error) {
+	estate, err := sim.Look(ctx, dir)
+	if err != nil {
+		return time.Time{}, err
+	}
+	now := estate.Now()
+	for _, m := range estate.Status().Managers {
+		if m.Name == target {
+			now = m.Clock
+		}
+	}
+	return now, estate.Close(ctx)
+}
+
+// IsUsageError reports whether err was caused by an invalid request to the
+// simulator, such as an unknown estate or queue manager.
+func IsUsageError(err error) bool {
+	return errors.Is(err, sim.ErrUsage) || errors.Is(err, sim.ErrNoManager) || errors.Is(err, sim.ErrNoEstate)
+}

@@ -1,0 +1,321 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// CopyFilter selects copies in the stores.
+type CopyFilter struct {
+	Source
+	Targets []string // patterns; default all queue managers that the stores know
+	Store   string   // default all
+}
+
+// CopyList is a list of copies, oldest first.
+type CopyList struct {
+	Copies   []Copy   `json:"copies"`
+	Problems []string `json:"problems"` // missing stores and unreadable manifests
+
+	// Damaged and Incomplete are set by VerifyCopies. Damaged means that there are
+	// problems or a copy differs from its manifest. Incomplete means that a copy
+	// could not be checked.
+	Damaged    bool `json:"-"`
+	Incomplete bool `json:"-"`
+}
+
+// Copy describes the copy of a segment in a store.
+type Copy struct {
+	Store        string `json:"store"`
+	QueueManager string `json:"queue_manager"`
+	Library      string `json:"library,omitempty"`
+	Segment      string `json:"segment"`
+	Opened       string `json:"opened,omitempty"` // on the target's clock
+	Closed       string `json:"closed,omitempty"`
+	Incarnation  string `json:"incarnation,omitempty"` // identifies the log
+	Made         string `json:"made"`                  // on the clock of the machine that made the copy
+	First        string `json:"first,omitempty"`
+	Last         string `json:"last,omitempty"`
+	Bytes        int64  `json:"bytes"`
+	SHA256       string `json:"sha256"`
+	Verified     bool   `json:"verified"`
+	Problem      string `json:"problem,omitempty"`
+}
+
+// ListCopies lists copies with the result of their last verification.
+func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
+	contents, err := s.readStores(ctx, filter, false)
+	if err != nil {
+		return CopyList{}, err
+	}
+	list := contents.newList()
+	for _, e := range contents.entries {
+		list.Copies = append(list.Copies, e.describe(e.Problem))
+	}
+	return list, nil
+}
+
+// VerifyCopies reads each copy in full and compares it with its manifest. Failures
+// appear in [Service.Status] until a later verification succeeds.
+func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
+	contents, err := s.readStores(ctx, filter, true)
+	if err != nil {
+		return CopyList{}, err
+	}
+	list := contents.newList()
+	list.Damaged = len(list.Problems) > 0
+	for _, e := range contents.entries {
+		s.Log.Debug("verifying", "store", e.catalogue.Name(), "segment", e.Copy.Segment.String())
+		err := e.catalogue.Verify(ctx, e.Copy)
+		switch {
+		case ctx.Err() != nil:
+			return CopyList{}, ctx.Err()
+		case errors.Is(err, store.ErrDamaged), errors.Is(err, store.ErrManifest):
+			list.Damaged = true
+		case err != nil:
+			list.Incomplete = true
+		}
+		list.Copies = append(list.Copies, e.describe(err))
+		contents.addProblem(e.catalogue.Name(), e.Manifest.QueueManager, err)
+	}
+	s.recordVerification(ctx, filter.Store, contents)
+	return list, nil
+}
+
+// verifyCommand identifies the verification of copies in alarms.
+const verifyCommand = "archive verify"
+
+// recordVerification replaces the alarms that this verification covers with the
+// first problem of each target and store.
+func (s *Service) recordVerification(ctx context.Context, onlyStore string, c storeContents) {
+	var raised []ledger.Alarm
+	for _, p := range c.problems {
+		if !slices.ContainsFunc(raised, func(r ledger.Alarm) bool { return r.Target == p.Target && r.Store == p.Store }) {
+			raised = append(raised, p)
+		}
+	}
+	s.updateAlarms(ctx, func(old ledger.Alarm) bool {
+		return old.Command == verifyCommand && (onlyStore == "" || old.Store == onlyStore) &&
+			(c.targets[0] == "" || slices.Contains(c.targets, old.Target))
+	}, raised)
+}
+
+// storeEntry is a copy and the store that holds it.
+type storeEntry struct {
+	store.Entry
+	catalogue store.Catalogue
+}
+
+// describe returns the entry as a Copy. problem is nil if the copy is verified.
+func (e storeEntry) describe(problem error) Copy {
+	m := e.Manifest
+	c := Copy{
+		Store: e.catalogue.Name(), QueueManager: m.QueueManager, Library: m.Library, Segment: m.Segment,
+		Opened: m.Opened, Closed: m.Closed, Incarnation: m.Incarnation, Made: m.Made.Format(time.RFC3339),
+		First: m.First, Last: m.Last, Bytes: m.Bytes, SHA256: m.SHA256, Verified: problem == nil,
+	}
+	if problem != nil {
+		c.Problem = problem.Error()
+	}
+	return c
+}
+
+// storeContents is the content of the selected stores for the selected targets.
+type storeContents struct {
+	targets  []string       // a single empty name selects all
+	entries  []storeEntry   // oldest first
+	problems []ledger.Alarm // missing stores and unreadable manifests
+}
+
+// addProblem does nothing if err is nil.
+func (c *storeContents) addProblem(storeName, target string, err error) {
+	if err != nil {
+		c.problems = append(c.problems, ledger.Alarm{Command: verifyCommand, Target: target, Store: storeName, Error: err.Error()})
+	}
+}
+
+// newList returns a list with the problems so far and no copies.
+func (c *storeContents) newList() CopyList {
+	list := CopyList{Copies: []Copy{}, Problems: []string{}}
+	for _, p := range c.problems {
+		list.Problems = append(list.Problems, p.Error)
+	}
+	return list
+}
+
+// readStores lists the selected copies. Only the ledger can distinguish a missing
+// store from an unused one; without it, mustExist decides.
+func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist bool) (storeContents, error) {
+	contents := storeContents{targets: []string{""}}
+	config, err := s.LoadConfig()
+	if err != nil {
+		return contents, err
+	}
+	stores, err := newStores(config, false)
+	if err != nil {
+		return contents, err
+	}
+	storeNames := slices.Sorted(maps.Keys(stores))
+	if filter.Store != "" {
+		if !slices.Contains(storeNames, filter.Store) {
+			return contents, invalidf("--store %q is not one of %s", filter.Store, strings.Join(storeNames, ", "))
+		}
+		storeNames = []string{filter.Store}
+	}
+	if len(filter.Targets) > 0 {
+		targets, err := s.resolveTargets(ctx, config, filter.Source, filter.Targets)
+		if err != nil {
+			return contents, err
+		}
+		contents.targets = nil
+		for _, t := range targets.list {
+			contents.targets = append(contents.targets, t.Name)
+		}
+	}
+	state := run.Knowledge{Ledger: s.openOptionalLedger(ctx), Stores: stores}
+	defer s.closeLedger(state.Ledger)
+	for _, name := range storeNames {
+		catalogue, ok := stores[name].(store.Catalogue)
+		if !ok {
+			s.Log.Info("cannot list an external store: the site manages its copies", "store", name)
+			continue
+		}
+		for _, target := range contents.targets {
+			missing := state.CheckStore(ctx, name, target)
+			if state.Ledger == nil && mustExist {
+				missing = catalogue.CheckExists("")
+			}
+			contents.addProblem(name, target, missing)
+			for e, err := range catalogue.Entries(ctx, target) {
+				contents.addProblem(name, target, err)
+				if err == nil {
+					contents.entries = append(contents.entries, storeEntry{e, catalogue})
+				}
+			}
+		}
+	}
+	sortOldestFirst(contents.entries)
+	return contents, ctx.Err()
+}
+
+// sortOldestFirst sorts copies in the order in which their segments were written:
+// receivers by attach time, and the extents of one log by number, which wraps
+// around. Different logs are ordered by their oldest copy.
+func sortOldestFirst(entries []storeEntry) {
+	type logID struct{ queueManager, incarnation string }
+	logOf := func(e storeEntry) logID { return logID{e.Manifest.QueueManager, e.Manifest.Incarnation} }
+	oldest := make(map[logID]storeEntry)
+	for _, e := range entries {
+		if other, ok := oldest[logOf(e)]; !ok || e.Manifest.Made.Before(other.Manifest.Made) {
+			oldest[logOf(e)] = e
+		}
+	}
+	distance := func(e storeEntry) int {
+		_, base, baseErr := mq.ParseExtent(oldest[logOf(e)].Manifest.Segment)
+		_, number, err := mq.ParseExtent(e.Manifest.Segment)
+		if baseErr != nil || err != nil {
+			return 0
+		}
+		return mq.ExtentDistance(base, number)
+	}
+	slices.SortStableFunc(entries, func(x, y storeEntry) int {
+		order := strings.Compare(x.Manifest.Opened, y.Manifest.Opened)
+		if order != 0 || x.Manifest.Opened != "" {
+			return order
+		}
+		return cmp.Or(
+			oldest[logOf(x)].Manifest.Made.Compare(oldest[logOf(y)].Manifest.Made),
+			strings.Compare(x.Manifest.QueueManager, y.Manifest.QueueManager),
+			strings.Compare(x.Manifest.Incarnation, y.Manifest.Incarnation),
+			cmp.Compare(distance(x), distance(y)),
+			x.Manifest.Made.Compare(y.Manifest.Made),
+		)
+	})
+}
+
+// PruneRequest is the input of [Service.Prune].
+type PruneRequest struct {
+	Source
+	Target string
+	Store  string // default all
+	Apply  bool   // without it, nothing is removed
+}
+
+// The values of PruneDecision.Outcome.
+const (
+	PruneKept     = "stays"
+	PruneEligible = "would go"
+	PruneRemoved  = "removed"
+)
+
+// PruneDecision says whether a copy is kept or removed, and why.
+type PruneDecision struct {
+	Store   string `json:"store"`
+	Segment string `json:"segment"`
+	Bytes   int64  `json:"bytes"`
+	Outcome string `json:"outcome"`
+	Why     string `json:"why"`
+}
+
+// Prune finds the copies that no recovery requires and, with request.Apply, removes
+// them. The result is nil if pruning was refused, and otherwise non-nil even with an
+// error.
+func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecision, error) {
+	sess, err := s.newSession(ctx, Selection{Source: request.Source, Targets: []string{request.Target}})
+	if err != nil {
+		return nil, err
+	}
+	defer sess.close()
+	sess.policies = nil // policies do not affect pruning
+	target, err := sess.targets.single(request.Target)
+	if err != nil {
+		return nil, err
+	}
+	if sess.targets.isTranscript(target) {
+		return nil, invalidf("%s is a recorded transcript and has no copies", target)
+	}
+	if err := sess.checkStoreName(request.Store); err != nil {
+		return nil, err
+	}
+	mode, attach := connect.Plan, sess.attachReadOnly
+	if request.Apply {
+		mode, attach = connect.Apply, sess.attachWritable
+	}
+	if err := attach(ctx); err != nil {
+		return nil, err
+	}
+	options, err := sess.runOptions(mode)
+	if err != nil {
+		return nil, err
+	}
+	results, err := run.Prune(ctx, run.PruneOrder{Order: options, Target: target, Store: request.Store})
+	if request.Apply && !errors.As(err, new(*ledger.Held)) {
+		s.recordResult(ctx, "archive prune", target.Name, err)
+	}
+	if errors.Is(err, run.ErrUnbounded) {
+		return nil, &Error{Critical, err}
+	}
+	decisions := []PruneDecision{}
+	for _, r := range results {
+		d := PruneDecision{r.Entry.Copy.Store, r.Entry.Copy.Segment.String(), r.Entry.Copy.Bytes, PruneKept, r.Why}
+		switch {
+		case r.Gone:
+			d.Outcome = PruneRemoved
+		case r.Goes:
+			d.Outcome = PruneEligible
+		}
+		decisions = append(decisions, d)
+	}
+	return decisions, classifyLedgerError(err)
+}

@@ -1,0 +1,86 @@
+package service
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+func newEntry(segment, incarnation, opened string, made int) storeEntry {
+	return storeEntry{Entry: store.Entry{
+		Copy:     recovery.Copy{Segment: recovery.SegmentID{QueueManager: "QM1", Name: segment}},
+		Manifest: store.Manifest{QueueManager: "QM1", Segment: segment, Incarnation: incarnation, Opened: opened, Closed: opened, Made: time.Unix(int64(made), 0).UTC()},
+	}}
+}
+
+func segmentNames(list []storeEntry) string {
+	var names []string
+	for _, e := range list {
+		names = append(names, e.Manifest.Segment)
+	}
+	return strings.Join(names, " ")
+}
+
+func TestSortOldestFirst(t *testing.T) {
+	for name, test := range map[string]struct {
+		list []storeEntry
+		want string
+	}{
+		"extent numbers wrap": {[]storeEntry{newEntry("S0000000.LOG", "qmid=1", "", 9), newEntry("S9999998.LOG", "qmid=1", "", 8), newEntry("S9999999.LOG", "qmid=1", "", 3), newEntry("S0000001.LOG", "qmid=1", "", 1)},
+			"S9999998.LOG S9999999.LOG S0000000.LOG S0000001.LOG"},
+		"re-created queue manager": {[]storeEntry{newEntry("S0000000.LOG", "qmid=2", "", 20), newEntry("S0000007.LOG", "qmid=1", "", 10), newEntry("S0000006.LOG", "qmid=1", "", 11)},
+			"S0000006.LOG S0000007.LOG S0000000.LOG"},
+		"receivers": {[]storeEntry{newEntry("AMQA000001", "", "2026-05-27-14.00.00.000000", 1), newEntry("AMQA000002", "", "2026-05-27-13.00.00.000000", 2)},
+			"AMQA000002 AMQA000001"},
+	} {
+		sortOldestFirst(test.list)
+		if got := segmentNames(test.list); got != test.want {
+			t.Errorf("%s: %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestSortShuffledExtents(t *testing.T) {
+	random := testrun.Rand(0)
+	for try := range 100 {
+		from, n := random.IntN(10_000_000), 1+random.IntN(30)
+		if try%2 == 0 {
+			from = 9_999_999 - random.IntN(n) // extent numbers wrap
+		}
+		var list []storeEntry
+		var want []string
+		for i := range n {
+			want = append(want, mq.ExtentName(from+i))
+			list = append(list, newEntry(want[i], "qmid=1", "", random.IntN(100)))
+		}
+		random.Shuffle(n, func(i, j int) { list[i], list[j] = list[j], list[i] })
+		sortOldestFirst(list)
+		if got := segmentNames(list); got != strings.Join(want, " ") {
+			t.Fatalf("%s, want %s", got, want)
+		}
+	}
+}
+
+func TestDescribeCopy(t *testing.T) {
+	vault, err := dirstore.New(dirstore.Config{Name: "vault", Path: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const opened = "2026-05-27-13.59.00.000000"
+	entry := newEntry("AMQA000001", "qmid=1", opened, 60)
+	entry.catalogue = vault
+	want := Copy{
+		Store: "vault", QueueManager: "QM1", Segment: "AMQA000001", Opened: opened, Closed: opened,
+		Incarnation: "qmid=1", Made: "1970-01-01T00:01:00Z", Verified: true,
+	}
+	if got := entry.describe(nil); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -1,0 +1,278 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// checkSchema identifies the JSON format of [CheckReport]. Fields may be added to
+// v1, but not renamed or removed.
+const checkSchema = "mqhk.check/v1"
+
+// CheckRequest is the input of [Service.CheckTargets].
+type CheckRequest struct {
+	Source
+	Targets []string // patterns; default all
+	User    string   // IBM i user profile to check; only with Source.Estate
+}
+
+// CheckReport is the result of [Service.CheckTargets].
+type CheckReport struct {
+	Schema  string             `json:"schema"`
+	Targets []TargetCheck      `json:"targets"`
+	Host    []platform.Checked `json:"host"` // this machine's state directory and stores
+}
+
+// TargetCheck holds the checks of one target.
+type TargetCheck struct {
+	Name         string             `json:"name"`
+	Unresponsive bool               `json:"silent,omitempty"` // no check got a response
+	Checks       []platform.Checked `json:"checks"`
+}
+
+// Failed reports whether a target was unresponsive or a required check failed. With
+// strict, optional checks and unknown results count too.
+func (r CheckReport) Failed(strict bool) bool {
+	isFailure := func(c platform.Checked) bool {
+		if strict {
+			return c.Verdict != platform.Yes
+		}
+		return c.Verdict == platform.No && !c.Wanted
+	}
+	return slices.ContainsFunc(r.Host, isFailure) || slices.ContainsFunc(r.Targets, func(t TargetCheck) bool {
+		return t.Unresponsive || slices.ContainsFunc(t.Checks, isFailure)
+	})
+}
+
+// CheckTargets tests the data, authorities and directories that the configured
+// tasks require. It changes nothing.
+func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (CheckReport, error) {
+	result := CheckReport{Schema: checkSchema}
+	if request.User != "" && request.Estate == "" {
+		return result, invalidf("--user is for --estate: in a configuration, set the user in the connection block")
+	}
+	config, err := s.LoadConfig()
+	if err != nil {
+		return result, err
+	}
+	targets, err := s.resolveTargets(ctx, config, request.Source, request.Targets)
+	if err != nil {
+		return result, err
+	}
+	infos, err := storeInfos(config)
+	if err != nil {
+		return result, err
+	}
+	var storeUses []storeUse
+	for _, target := range targets.list {
+		requirements, storeNames, err := s.requirements(config, target)
+		if err != nil {
+			return result, invalid(err)
+		}
+		for _, name := range storeNames {
+			requirements.Stores = append(requirements.Stores, infos[name])
+		}
+		dialer := targets.connections[target.Name].dialer
+		if request.User != "" {
+			dialer = connect.As(dialer, request.User)
+		}
+		checks, logDir, err := checkTarget(ctx, dialer, target, requirements)
+		if err != nil {
+			return result, failed(err)
+		}
+		for _, name := range storeNames {
+			storeUses = append(storeUses, storeUse{name, logDir})
+		}
+		responded := slices.ContainsFunc(checks, func(c platform.Checked) bool { return c.Verdict != platform.Unknown })
+		result.Targets = append(result.Targets, TargetCheck{target.String(), !responded, checks})
+	}
+	result.Host, err = s.checkHost(ctx, config, targets.list, storeUses)
+	return result, err
+}
+
+// checkTarget checks one target over a read-only connection. logDir is empty unless
+// the target's log is on this machine.
+func checkTarget(ctx context.Context, dialer connect.Dialer, target mq.Target, requirements platform.Needs) (checks []platform.Checked, logDir string, err error) {
+	gate := connect.New(connect.Plan, map[string]connect.Dialer{target.Name: dialer})
+	reader, err := gate.Reader(ctx, target)
+	if err != nil {
+		return nil, "", err
+	}
+	defer func() { err = errors.Join(err, reader.Close()) }()
+	checks, err = platform.Check(ctx, drivers.For(target), target, reader, requirements)
+	for _, c := range checks {
+		logDir = cmp.Or(logDir, c.Log)
+	}
+	return checks, gate.LogHere(target, logDir), err
+}
+
+// requirements returns what the site's tasks do on a target, and the names of their
+// stores. If the site has no task for the target, everything is checked, with every
+// store.
+func (s *Service) requirements(config *policies.Configuration, target mq.Target) (requirements platform.Needs, storeNames []string, err error) {
+	for _, policy := range SitePolicies(config) {
+		for _, task := range policy.Tasks {
+			if !target.Matches(task.Targets) {
+				continue
+			}
+			requirements.Uses = append(requirements.Uses, platform.ForPlan, platform.ForDelete)
+			if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {
+				requirements.Uses = append(requirements.Uses, platform.ForBackup)
+			}
+			if builtin, ok := s.Builtins[task.Plugin]; ok { // the settings of other plugins are unknown
+				settings, err := policies.DecodeConfig(task.Config, builtin.Plugin.Describe().Schema)
+				if err != nil {
+					return requirements, nil, err
+				}
+				if settings.Bool("record_images") {
+					requirements.Uses = append(requirements.Uses, platform.ForImages)
+				}
+			}
+			if block, ok := config.Store(task.Store); ok && block.Kind != externalKind {
+				requirements.Uses = append(requirements.Uses, platform.ForSave, platform.ForRestore)
+				storeNames = append(storeNames, block.Name)
+			}
+		}
+	}
+	if len(requirements.Uses) == 0 {
+		for _, block := range config.Stores {
+			storeNames = append(storeNames, block.Name)
+		}
+	}
+	slices.Sort(storeNames)
+	return requirements, slices.Compact(storeNames), nil
+}
+
+// storeUse is a store and the log directory of a target that uses it. logDir is
+// empty unless the log is on this machine.
+type storeUse struct{ store, logDir string }
+
+// checkHost checks the directories of the ledger and the stores.
+func (s *Service) checkHost(ctx context.Context, config *policies.Configuration, targets []mq.Target, storeUses []storeUse) ([]platform.Checked, error) {
+	dir, err := s.ledgerDir()
+	if err != nil {
+		return nil, err
+	}
+	stores, err := newStores(config, false)
+	if err != nil {
+		return nil, err
+	}
+	recordedUses := []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore}
+	saveAndRestore := []platform.Use{platform.ForSave, platform.ForRestore}
+	checks := []platform.Checked{checkDirectory("state directory", dir, recordedUses)}
+	checked := map[storeUse]bool{}
+	state := run.Knowledge{Ledger: s.openOptionalLedger(ctx), Stores: stores}
+	defer s.closeLedger(state.Ledger)
+	for _, block := range config.Stores { // including those that no task uses any more
+		for _, t := range targets {
+			if err := state.CheckStore(ctx, block.Name, t.Name); err != nil {
+				checks = append(checks, platform.Checked{
+					What: "store " + block.Name + " " + block.Path, For: saveAndRestore,
+					Verdict: platform.No, Detail: err.Error(), Questions: []string{"stat " + block.Path},
+				})
+				checked[storeUse{store: block.Name}] = true
+				break
+			}
+		}
+	}
+	for _, use := range storeUses {
+		block, _ := config.Store(use.store)
+		if block.Path == "" || checked[use] {
+			continue
+		}
+		if !checked[storeUse{store: use.store}] {
+			checks = append(checks, checkDirectory("store "+block.Name, block.Path, saveAndRestore))
+		}
+		checked[use], checked[storeUse{store: use.store}] = true, true
+		if check, ok := checkSeparateFileSystem(block, stores[block.Name], use.logDir); ok {
+			checks = append(checks, check)
+		}
+	}
+	return checks, nil
+}
+
+// checkDirectory checks that a directory is private and writable, or can be created.
+// The ledger and the stores create theirs with mode 0700.
+func checkDirectory(label, path string, uses []platform.Use) platform.Checked {
+	check := platform.Checked{What: label + " " + path, For: uses, Verdict: platform.No, Questions: []string{"stat " + path}}
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		parent := existingAncestor(path)
+		check.Verdict = checkWritable(parent)
+		check.Detail = "does not exist yet; it will be created in " + parent
+		if check.Verdict == platform.No {
+			check.Detail = "does not exist and cannot be created in " + parent
+			check.Grant = shellCommand("mkdir", "-p", "-m", "700", path)
+		}
+	case err != nil:
+		check.Verdict, check.Detail = platform.Unknown, err.Error()
+	case !info.IsDir():
+		check.Detail = "not a directory"
+	case runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0:
+		check.Detail = fmt.Sprintf("mode %04o gives other users access", info.Mode().Perm())
+		check.Grant = shellCommand("chmod", "700", path)
+	default:
+		if check.Verdict = checkWritable(path); check.Verdict == platform.No {
+			check.Detail = "not writable"
+		}
+	}
+	return check
+}
+
+// shellCommand returns a list with one quoted command line, or nil if an argument
+// has unprintable characters.
+func shellCommand(args ...string) []string {
+	line, ok := shell.Line(args...)
+	if !ok {
+		return nil
+	}
+	return []string{line}
+}
+
+// existingAncestor returns the nearest directory above path that exists.
+func existingAncestor(path string) string {
+	for {
+		parent := filepath.Dir(path)
+		if _, err := os.Stat(parent); err == nil || parent == path {
+			return parent
+		}
+		path = parent
+	}
+}
+
+// checkSeparateFileSystem checks that a store is not on the log's file system. ok is
+// false unless both are on this machine and same_filesystem is not set.
+func checkSeparateFileSystem(block policies.Store, s store.Store, logDir string) (check platform.Checked, ok bool) {
+	directory, ok := s.(store.Local)
+	if !ok || logDir == "" || block.SameFilesystem {
+		return platform.Checked{}, false
+	}
+	check = platform.Checked{
+		What: fmt.Sprintf("store %s is on a different file system from the log in %s", block.Name, logDir), For: []platform.Use{platform.ForSave},
+		Verdict: platform.Yes, Questions: []string{"stat " + block.Path, "stat " + logDir},
+	}
+	switch same, err := directory.SharesFilesystem(logDir); {
+	case err != nil:
+		check.Verdict, check.Detail = platform.Unknown, err.Error()
+	case same:
+		check.Verdict, check.Detail = platform.No, "both are on one file system, and the store does not set same_filesystem = true"
+	}
+	return check, true
+}

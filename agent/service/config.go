@@ -1,0 +1,206 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
+	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Checks returns the validations for [policies.Load]: the schemas of the built-in
+// plugins, connections and stores, and the syntax of schedules.
+func (s *Service) Checks() policies.Checks {
+	allow := make(map[string]policies.Capabilities)
+	for name, builtin := range s.Builtins {
+		allow[name] = builtin.Allow
+	}
+	return policies.Checks{
+		Cron: func(expression, timezone string) (string, error) {
+			_, err := schedule.Parse(expression, timezone)
+			return "", err
+		},
+		Plugins:     s.Builtins.Schemas(),
+		Allow:       allow,
+		Connections: connectionSchemas(),
+		Stores:      storeSchemas(),
+		Store:       checkStore,
+	}
+}
+
+// checksWithScheduleWarnings is like Checks, but also warns of schedules that are
+// probably mistaken, such as a time that daylight saving time skips.
+func (s *Service) checksWithScheduleWarnings() policies.Checks {
+	checks := s.Checks()
+	checks.Cron = func(expression, timezone string) (string, error) {
+		parsed, err := schedule.Parse(expression, timezone)
+		return parsed.Doubt(time.Now()), err
+	}
+	return checks
+}
+
+// FindConfig returns ConfigPath, or else the first default directory that exists.
+func (s *Service) FindConfig() (path string, found bool) {
+	if s.ConfigPath != "" {
+		return s.ConfigPath, true
+	}
+	candidates := []string{"mqhk.d"}
+	if home, err := os.UserConfigDir(); err == nil {
+		candidates = append(candidates, filepath.Join(home, "mqhk"))
+	}
+	for _, dir := range candidates {
+		if info, err := os.Stat(dir); err == nil && info.IsDir() {
+			return dir, true
+		} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return dir, true // loading it reports the error
+		}
+	}
+	return "", false
+}
+
+// LoadConfig reads the configuration. The default directory may be missing, but
+// one named in ConfigPath must exist.
+func (s *Service) LoadConfig() (*policies.Configuration, error) { return s.load(s.Checks()) }
+
+func (s *Service) load(checks policies.Checks) (*policies.Configuration, error) {
+	var paths []string
+	if path, ok := s.FindConfig(); ok {
+		paths = []string{path}
+		var err error
+		if checks, err = withLockedPlugins(checks, lockFileDir(path)); err != nil {
+			return nil, err
+		}
+	}
+	config, err := policies.Load(checks, paths...)
+	if err != nil {
+		return nil, invalid(err)
+	}
+	for _, warning := range config.Warnings {
+		s.Log.Warn("configuration", "warning", warning.String())
+	}
+	return config, nil
+}
+
+// loadEmergencyConfig is for operations that must work when an unrelated part of
+// the configuration is invalid. It then returns only the valid targets and stores.
+func (s *Service) loadEmergencyConfig() *policies.Configuration {
+	config, err := s.LoadConfig()
+	if err == nil {
+		return config
+	}
+	if s.Hooks.InvalidConfig != nil {
+		s.Hooks.InvalidConfig(err)
+	}
+	s.Log.Warn("the configuration is invalid; continuing with its valid targets and stores")
+	path, _ := s.FindConfig()
+	return policies.LoadPartial(s.Checks(), path)
+}
+
+// watchConfig returns a function that reports whether the configuration files, or
+// the files among policyArgs, have changed since this call. Call it before reading
+// them, so that a concurrent edit counts as a change.
+func (s *Service) watchConfig(policyArgs []string) (changed func() bool) {
+	paths := slices.DeleteFunc(slices.Clone(policyArgs), func(arg string) bool { return !policies.IsFile(arg) })
+	if path, ok := s.FindConfig(); ok {
+		paths = append(paths, path)
+	}
+	initial := policies.Fingerprint(paths...)
+	return func() bool { return policies.Fingerprint(paths...) != initial }
+}
+
+// SelectPolicies returns the policies with the given names or in the given files.
+// Without names it returns the site's policies, or the bundled ones if it has none.
+func SelectPolicies(config *policies.Configuration, names []string) ([]policies.Policy, error) {
+	if len(names) > 0 {
+		selected, err := config.Find(names...)
+		if err != nil {
+			return nil, invalid(err)
+		}
+		return selected, nil
+	}
+	if site := SitePolicies(config); len(site) > 0 {
+		return site, nil
+	}
+	return config.Policies, nil
+}
+
+// SitePolicies returns the policies that are not bundled with mqhk.
+func SitePolicies(config *policies.Configuration) []policies.Policy {
+	return slices.DeleteFunc(slices.Clone(config.Policies), func(p policies.Policy) bool { return p.Bundled })
+}
+
+// ValidateConfig reads the configuration and has the plugins check their tasks.
+func (s *Service) ValidateConfig(ctx context.Context) (*policies.Configuration, error) {
+	config, err := s.load(s.checksWithScheduleWarnings())
+	if err != nil {
+		return nil, err
+	}
+	return config, s.checkTasks(ctx, s.registryFor(config), config)
+}
+
+// ValidateFiles is like ValidateConfig for the given files and directories. Plugins
+// are those of the first directory among paths, or else of the configuration. If
+// the files can be parsed, it returns the configuration even with an error, so
+// that the caller can show its warnings.
+func (s *Service) ValidateFiles(ctx context.Context, paths []string) (*policies.Configuration, error) {
+	dir := s.configDirAmong(paths)
+	checks, err := withLockedPlugins(s.checksWithScheduleWarnings(), dir)
+	if err != nil {
+		return nil, err
+	}
+	config, err := policies.Load(checks, paths...)
+	if err != nil {
+		return nil, invalid(err)
+	}
+	available := &registry.Roster{Builtins: s.Builtins.Names(), Config: dir, Settings: config.Plugins}
+	if dir != "" {
+		available.Command = []string{"mqhk", "--config", dir}
+	}
+	if available.Settings.At.Line == 0 && dir != "" {
+		// Errors in dir are ignored: only paths are being validated.
+		if dirConfig, err := policies.Load(policies.Checks{}, dir); err == nil {
+			available.Settings = dirConfig.Plugins
+		}
+	}
+	return config, s.checkTasks(ctx, available, config)
+}
+
+// configDirAmong returns the first directory among paths, or else the
+// configuration directory, or "" if there is none.
+func (s *Service) configDirAmong(paths []string) string {
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && info.IsDir() {
+			return path
+		}
+	}
+	path, _ := s.FindConfig()
+	return lockFileDir(path)
+}
+
+// withLockedPlugins adds the plugins in the lock file of dir to checks.
+func withLockedPlugins(checks policies.Checks, dir string) (policies.Checks, error) {
+	if dir == "" {
+		return checks, nil
+	}
+	lock, err := registry.ReadLock(dir)
+	if err != nil {
+		return checks, invalid(err)
+	}
+	checks.Locked = lock.Names()
+	return checks, nil
+}
+
+// lockFileDir returns the directory of the plugin lock file. configPath may be a
+// directory or a single file.
+func lockFileDir(configPath string) string {
+	if info, err := os.Stat(configPath); err == nil && !info.IsDir() {
+		return filepath.Dir(configPath)
+	}
+	return configPath
+}

@@ -1,0 +1,126 @@
+package service
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/connect/replay"
+	"github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// The kinds of connection.
+const (
+	transcriptKind = "transcript"
+	simKind        = "sim"
+	localKind      = "local"
+)
+
+// connectionSchemas returns the schema of a connection block by kind.
+func connectionSchemas() map[string]schema.Schema {
+	return map[string]schema.Schema{
+		transcriptKind: {Doc: "Responses from a recorded transcript.", Fields: []schema.Field{
+			{Name: "path", Kind: schema.String, Required: true, Doc: "Path of the transcript, relative to the configuration file."},
+			{Name: "max_age", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(366 * 24 * time.Hour), Doc: "Maximum age of the transcript, by its CLOCK line; every task fails on an older one (default any age)."},
+		}},
+		simKind: {Doc: "The queue manager or queue-sharing group of the same name in a simulated estate.", Fields: []schema.Field{
+			{Name: "estate", Kind: schema.String, Required: true, Doc: "Directory of the estate, relative to the configuration file."},
+			{Name: "user", Kind: schema.String, Doc: "IBM i: user profile for queries and commands (default QMQM, which has all authorities)."},
+		}},
+		localKind: {Doc: "A queue manager on this machine (Multiplatforms), accessed as the user who runs mqhk.", Fields: []schema.Field{
+			{Name: "prefix", Kind: schema.Strings, Doc: "Prefix of every command, for a container: [\"docker\", \"exec\", \"-i\", \"NAME\"]. Files are read and changed through it too."},
+			{Name: "bin", Kind: schema.String, Doc: "Directory of runmqsc and the other commands (default from PATH, else /opt/mqm/bin)."},
+			{Name: "data", Kind: schema.String, Doc: "Directory of mqs.ini (default /var/mqm)."},
+			{Name: "timeout", Kind: schema.Duration, Default: time.Minute, Min: int64(time.Second), Max: int64(time.Hour), Doc: "Timeout of a query."},
+		}},
+	}
+}
+
+// connection describes how a target is reached.
+type connection struct {
+	dialer        connect.Dialer
+	estateDir     string // empty unless the target is simulated
+	isTranscript  bool
+	hasAgentState bool // the transcript answers queries about stores and history itself
+}
+
+// newConnection sets up a configured connection. policies.Load has already rejected
+// unknown kinds.
+func (s *Service) newConnection(target mq.Target, block *policies.Connection, estates *sim.Estates) (connection, error) {
+	settings, err := policies.DecodeConfig(block.Settings, connectionSchemas()[block.Kind])
+	if err != nil {
+		return connection{}, err
+	}
+	switch block.Kind {
+	case simKind:
+		return estateConnection(estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
+	case localKind:
+		return connection{dialer: multi.Dial(local.New(local.Settings{
+			Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
+			DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
+		}))}, nil
+	default:
+		recorded, err := s.openTranscript(resolvePath(block.Settings.Dir(), settings.String("path")))
+		if err != nil {
+			return connection{}, err
+		}
+		conn := replayConnection(target, recorded)
+		if maxAge := settings.Duration("max_age"); maxAge > 0 {
+			recordedAt, _ := recorded.Clock(target.Name)
+			conn.dialer = replay.WithMaxAge(conn.dialer, recordedAt, maxAge)
+		}
+		return conn, nil
+	}
+}
+
+func (s *Service) openTranscript(path string) (*transcript.Transcript, error) {
+	recorded, err := transcript.Open(path)
+	if err == nil {
+		callHook(s.Hooks.TranscriptLoaded)
+	}
+	return recorded, err
+}
+
+// replayConnection returns a connection that replays a transcript. On a platform
+// that is reached only through transcripts, the local ledger also supplies the
+// history of earlier runs, unless the transcript does.
+func replayConnection(target mq.Target, recorded *transcript.Transcript) connection {
+	usesLocalState := drivers.For(target).Info().TranscriptsOnly && !recorded.SaysHost()
+	return connection{dialer: replay.Dial(recorded), isTranscript: true, hasAgentState: !usesLocalState}
+}
+
+// estateConnection returns the connection to a target in the estate in dir. user is
+// an IBM i user profile, or empty for the default.
+func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) (connection, error) {
+	if user != "" && !drivers.For(target).Info().UserProfiles {
+		return connection{}, fmt.Errorf("%s: user applies only to IBM i; other platforms use the user who runs mqhk", target)
+	}
+	dialer, err := drivers.Dial(target, estates.Transport(dir, target.Name))
+	if err != nil {
+		return connection{}, err
+	}
+	return connection{dialer: connect.As(dialer, user), estateDir: dir}, nil
+}
+
+func classifyEstateError(err error) error {
+	if sim.IsUsageError(err) {
+		return invalid(err)
+	}
+	return failed(err)
+}
+
+// resolvePath resolves a path that is relative to dir.
+func resolvePath(dir, path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(dir, path)
+}

@@ -1,0 +1,124 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// EligibleRequest is the input of [Service.Eligible].
+type EligibleRequest struct {
+	Source
+	Policies []string // each of them must allow the deletion
+	Target   string
+	Segment  string        // NAME or LIBRARY/NAME
+	MaxAge   time.Duration // maximum age of the observation; 0 means any age
+}
+
+// Eligible observes a target and reports whether one segment may be deleted now. Any
+// doubt makes it ineligible.
+func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.Eligibility, error) {
+	sess, err := s.newSession(ctx, Selection{Source: request.Source, Policies: request.Policies, Targets: []string{request.Target}})
+	if err != nil {
+		return run.Eligibility{}, err
+	}
+	defer sess.close()
+	if err := sess.attachReadOnly(ctx); err != nil {
+		return run.Eligibility{}, err
+	}
+	target, err := sess.targets.single(request.Target)
+	if err != nil {
+		return run.Eligibility{}, err
+	}
+	if driver := drivers.For(target); driver.Info().ShortNames {
+		// An invalid name is passed on, and reported as not in the log.
+		if name, err := driver.ParseSegment(request.Segment); err == nil {
+			request.Segment = name
+		}
+	}
+	constraints, unmatched := matchingConstraints(sess.policies, target)
+	if len(request.Policies) == 0 {
+		if constraints, err = defaultConstraints(sess.config, target); err != nil {
+			return run.Eligibility{}, err
+		}
+		unmatched = nil // policies for other targets do not count
+	}
+	result, err := run.Eligible(ctx, connect.New(connect.Plan, sess.targets.dialers()), target, constraints, request.Segment)
+	if err != nil {
+		return result, failed(err)
+	}
+	if l := sess.state.Ledger; l != nil && result.Eligible {
+		if _, err := l.VerifyChain(ctx); err != nil { // a hold may be missing
+			result.Eligible, result.Why = false, err.Error()
+		}
+	}
+	if len(unmatched) > 0 {
+		result.Eligible = false
+		result.Why = fmt.Sprintf("no task of policy %s matches %s", strings.Join(unmatched, ", "), target)
+	}
+	// The clock of a simulated target stands still between commands.
+	if request.MaxAge > 0 && result.Eligible && !sess.targets.isSimulated(target) {
+		if err := checkAge(result.Observed, request.MaxAge, time.Now()); err != nil {
+			result.Eligible, result.Why = false, err.Error()
+		}
+	}
+	return result, nil
+}
+
+// maxClockSkew is how far a target's clock may be ahead of this machine's.
+const maxClockSkew = time.Minute
+
+// checkAge returns an error if the time of an observation is unknown, too old or in
+// the future.
+func checkAge(observed time.Time, maxAge time.Duration, now time.Time) error {
+	switch age := now.Sub(observed); {
+	case observed.IsZero():
+		return errors.New("the time of the responses is unknown")
+	case age > maxAge:
+		return fmt.Errorf("the responses are too old: from %s", observed.Format(time.RFC3339))
+	case age < -maxClockSkew:
+		return fmt.Errorf("the responses are dated in the future: %s", observed.Format(time.RFC3339))
+	}
+	return nil
+}
+
+// defaultConstraints returns the retention constraints of the site's policies, or of
+// the bundled policy conservative if it has none. If no policy matches the target,
+// the result is empty and no segment is eligible.
+func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run.Binding, error) {
+	selected := SitePolicies(config)
+	if len(selected) == 0 {
+		var err error
+		if selected, err = SelectPolicies(config, []string{"conservative"}); err != nil {
+			return nil, err
+		}
+	}
+	constraints, _ := matchingConstraints(selected, target)
+	return constraints, nil
+}
+
+// matchingConstraints returns the retention constraints of the tasks that match the
+// target, and the names of the policies that have no such task.
+func matchingConstraints(selected []policies.Policy, target mq.Target) (constraints []run.Binding, unmatched []string) {
+	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand // some tasks do not concern the log
+	for _, policy := range selected {
+		before := len(constraints)
+		for _, task := range policy.Tasks {
+			if target.Matches(task.Targets) && (!onlyDeletingTasks || mayDelete(task)) {
+				constraints = append(constraints, run.BindingOf(policy, task))
+			}
+		}
+		if len(constraints) == before {
+			unmatched = append(unmatched, policy.Name)
+		}
+	}
+	return constraints, unmatched
+}

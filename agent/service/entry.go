@@ -1,0 +1,149 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// entryQueryTimeout limits the queries that are made for a hold or note.
+const entryQueryTimeout = 20 * time.Second
+
+// entryTarget is the target of an operator's entry in the ledger: a hold or a note.
+type entryTarget struct {
+	mq.Target
+	now     time.Time       // on the target's clock
+	driver  platform.Driver // nil if only the target's name is known
+	targets targetSet
+	stores  map[string]store.Store
+}
+
+func (s *Service) resolveEntryTarget(ctx context.Context, source Source, name string) (entryTarget, error) {
+	config := s.loadEmergencyConfig()
+	var t entryTarget
+	var err error
+	if t.targets, err = s.resolveTargets(ctx, config, source, []string{name}); err != nil {
+		return t, err
+	}
+	if t.Target, err = t.targets.single(name); err != nil {
+		return t, err
+	}
+	if t.stores, err = newStores(config, false); err != nil {
+		return t, err
+	}
+	t.driver = drivers.For(t.Target)
+	t.now, err = t.targets.now(ctx, t.Target)
+	return t, err
+}
+
+// queryTarget calls read with a read-only connection to target.
+func queryTarget(ctx context.Context, targets targetSet, target mq.Target, read func(context.Context, mq.Asker) error) error {
+	ctx, cancel := context.WithTimeout(ctx, entryQueryTimeout)
+	defer cancel()
+	reader, err := connect.New(connect.Plan, targets.dialers()).Reader(ctx, target)
+	if err != nil {
+		return err
+	}
+	return errors.Join(read(ctx, reader), reader.Close())
+}
+
+// inventory observes the target's log. For a group, the result has the segments of
+// all members and nothing else.
+func (t entryTarget) inventory(ctx context.Context, l *ledger.Ledger) (recovery.Inventory, error) {
+	var snapshot platform.Snapshot
+	targets := t.targets.withAgentState(run.Knowledge{Ledger: l, Stores: t.stores})
+	err := queryTarget(ctx, targets, t.Target, func(ctx context.Context, querier mq.Asker) (err error) {
+		snapshot, err = t.driver.Observe(ctx, querier, t.Target, platform.Retention{})
+		return err
+	})
+	if len(snapshot.Inventories) == 1 {
+		return snapshot.Inventories[0], err
+	}
+	var merged recovery.Inventory
+	for _, inventory := range snapshot.Inventories {
+		merged.Segments = append(merged.Segments, inventory.Segments...)
+	}
+	return merged, err
+}
+
+// Receipt says where a hold or note was recorded, and why it may not have the
+// intended effect.
+type Receipt struct {
+	Ledger   string   `json:"ledger"` // directory
+	Warnings []string `json:"warnings"`
+}
+
+// entryCheck says what to check after an entry has been recorded.
+type entryCheck struct {
+	segment    string // warn if the target does not list it; may be empty
+	ifUnlisted string // advice to add to that warning
+	retainsLog bool   // warn if the queue manager removes segments itself
+}
+
+// receipt checks a recorded entry for likely mistakes: the wrong state directory, a
+// mistyped segment name, or a queue manager that removes segments itself. It runs
+// after the entry is durable, so an unreachable target cannot delay or undo it.
+func (t entryTarget) receipt(ctx context.Context, l *ledger.Ledger, ledgerDir string, check entryCheck) Receipt {
+	receipt := Receipt{Ledger: ledgerDir, Warnings: []string{}}
+	warnf := func(format string, args ...any) {
+		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf(format, args...))
+	}
+	switch known, err := l.Known(ctx, t.Name); {
+	case err != nil:
+		warnf("%v", err)
+	case !known:
+		warnf("this ledger has no run on %s: is --state right?", t.Name)
+	}
+	mayRemoveSegments := t.driver != nil && t.driver.Info().RemovesSegments
+	if check.segment == "" && (!check.retainsLog || !mayRemoveSegments) {
+		return receipt
+	}
+
+	inventory, err := t.inventory(ctx, l)
+	if err == nil && len(inventory.Segments) == 0 {
+		err = errors.New("it listed no segments")
+	}
+	switch {
+	case check.segment == "":
+	case err != nil:
+		warnf("cannot check whether %s lists %s: %v", t.Name, check.segment, err)
+	case !hasSegment(inventory, check.segment):
+		warnf("%s is not listed by %s: %s", check.segment, t.Name, check.ifUnlisted)
+	}
+	if check.retainsLog && err == nil && inventory.Remover != recovery.ByHousekeeper {
+		condition := "(LogManagement=Automatic, or a REPLICATED log)"
+		if inventory.Remover == recovery.OnceReported {
+			condition = "once they are marked as archived (LogManagement=Archive)"
+		}
+		warnf("%s removes extents itself %s and ignores holds and notes: the required extents survive only in a store, "+
+			"which the archive task of %s must name; mqhk plan reports extents without a copy (%s)", t.Name, condition, t.Name, finding.BackupNotKept)
+	}
+	return receipt
+}
+
+// hasSegment reports whether a segment, given as NAME or LIBRARY/NAME, is on the
+// target or in a store. One that is only named by a required range is in neither.
+func hasSegment(inventory recovery.Inventory, segment string) bool {
+	library, name, qualified := strings.Cut(segment, "/")
+	if !qualified {
+		library, name = "", segment
+	}
+	return slices.ContainsFunc(inventory.Segments, func(s recovery.Segment) bool {
+		isCopy := func(c recovery.Copy) bool { return c.Segment == s.ID }
+		return s.ID.Name == name && (library == "" || s.ID.Library == library) &&
+			(s.State != recovery.Absent || slices.ContainsFunc(inventory.Copies, isCopy))
+	})
+}

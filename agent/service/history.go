@@ -1,0 +1,164 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// historySchema identifies the JSON format of [History].
+const historySchema = "mqhk.history/v1"
+
+// RestoreMode is the mode of a restore in the ledger. The other modes are plan and
+// apply.
+const RestoreMode = "restore"
+
+// History lists recorded runs, newest first.
+type History struct {
+	Schema   string       `json:"schema"`
+	Ledger   string       `json:"ledger"` // directory
+	NoLedger bool         `json:"-"`      // the directory contains no ledger
+	Runs     []RunSummary `json:"runs"`
+}
+
+// RunSummary summarizes one run.
+type RunSummary struct {
+	ID       string        `json:"id"`
+	Mode     string        `json:"mode"`
+	DryRun   bool          `json:"dry_run"`
+	Started  time.Time     `json:"started"`
+	Finished time.Time     `json:"finished,omitzero"` // zero if the run has not finished
+	Outcome  string        `json:"outcome"`
+	Host     string        `json:"host"`
+	Policies []string      `json:"policies"`
+	Targets  []string      `json:"targets"`
+	Totals   record.Totals `json:"totals"` // of the plan
+
+	Done     *agent.Deeds   `json:"done,omitempty"`     // set for a finished apply
+	Restored *RestoreCounts `json:"restored,omitempty"` // set for a finished restore
+}
+
+// RestoreCounts counts the segments of a restore by outcome.
+type RestoreCounts struct {
+	Done    int `json:"done"`
+	Failed  int `json:"failed"`  // includes unknown outcomes
+	Skipped int `json:"skipped"` // already on the target, or after a failure
+
+	Noun string `json:"-"` // the platform's term for a segment
+}
+
+// History returns the recorded runs that match filter. filter.Target may have the
+// form platform/name.
+func (s *Service) History(ctx context.Context, filter ledger.Filter) (History, error) {
+	if _, name, ok := strings.Cut(filter.Target, "/"); ok {
+		filter.Target = name
+	}
+	history := History{Schema: historySchema, Runs: []RunSummary{}}
+	err := s.readLedger(ctx, func(l *ledger.Ledger, dir string) error {
+		if history.Ledger, history.NoLedger = dir, l == nil; history.NoLedger {
+			return nil
+		}
+		runs, err := l.Runs(ctx, filter)
+		if err != nil {
+			return err
+		}
+		for _, r := range runs {
+			summary := newRunSummary(r)
+			if err := summary.addResults(ctx, l); err != nil {
+				return err
+			}
+			history.Runs = append(history.Runs, summary)
+		}
+		return nil
+	})
+	return history, err
+}
+
+// RunRecord returns the full record of a run.
+func (s *Service) RunRecord(ctx context.Context, id string) (result record.Record, err error) {
+	err = s.readLedger(ctx, func(l *ledger.Ledger, _ string) (err error) {
+		if l == nil {
+			return fmt.Errorf("run %s: %w", id, ledger.ErrNoRun)
+		}
+		result, err = l.Run(ctx, id)
+		return err
+	})
+	return result, err
+}
+
+func newRunSummary(r ledger.Summary) RunSummary {
+	summary := RunSummary{
+		ID: r.ID, Mode: r.Mode, DryRun: r.DryRun, Started: r.Started, Finished: r.Finished, Outcome: r.Outcome, Host: r.Host,
+		Policies: []string{}, Targets: []string{},
+	}
+	totals := &summary.Totals
+	for _, t := range r.Targets {
+		if !slices.Contains(summary.Policies, t.Policy) {
+			summary.Policies = append(summary.Policies, t.Policy)
+		}
+		if !slices.Contains(summary.Targets, t.Target) {
+			summary.Targets = append(summary.Targets, t.Target)
+		}
+		totals.Delete += t.Totals.Delete
+		totals.Archive += t.Totals.Archive
+		totals.Keep += t.Totals.Keep
+		totals.Hold += t.Totals.Hold
+		totals.Archived += t.Totals.Archived
+		totals.Lost += t.Totals.Lost
+		totals.Segments += t.Totals.Segments
+		totals.BytesFreed += t.Totals.BytesFreed
+		totals.BytesKept += t.Totals.BytesKept
+		totals.Waiting += t.Totals.Waiting
+		totals.BytesWaiting += t.Totals.BytesWaiting
+	}
+	return summary
+}
+
+// addResults sets Done or Restored from the run's full record.
+func (r *RunSummary) addResults(ctx context.Context, l *ledger.Ledger) error {
+	if r.Finished.IsZero() || r.DryRun && r.Mode != RestoreMode {
+		return nil
+	}
+	full, err := l.Run(ctx, r.ID)
+	switch {
+	case err != nil:
+		return err
+	case r.Mode == RestoreMode:
+		r.Restored = CountRestored(full.Targets...)
+	default:
+		done := agent.DeedsOf(full)
+		r.Done = &done
+	}
+	return nil
+}
+
+// CountRestored counts the segments in the record of a restore.
+func CountRestored(targets ...record.Target) *RestoreCounts {
+	counts := &RestoreCounts{Noun: report.Noun("")}
+	for i, t := range targets {
+		if noun := report.Noun(t.Platform); i == 0 || noun == counts.Noun {
+			counts.Noun = noun
+		} else {
+			counts.Noun = report.Noun("")
+		}
+		for _, a := range t.Actions {
+			switch plugins.State(a.Outcome) {
+			case plugins.Done:
+				counts.Done++
+			case plugins.Skipped, plugins.Planned:
+				counts.Skipped++
+			default:
+				counts.Failed++
+			}
+		}
+	}
+	return counts
+}

@@ -1,0 +1,188 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// HoldRequest is the input of [Service.AddHold].
+type HoldRequest struct {
+	Source
+	Target  string
+	Segment string // first segment to hold; default all
+	Until   string // a duration such as 7d, or an RFC 3339 time; default until lifted
+	Reason  string
+}
+
+// Hold describes a hold. Its times are in the time zone of the target's clock.
+type Hold struct {
+	ID         int64     `json:"id"`
+	Target     string    `json:"target"`
+	Library    string    `json:"library,omitempty"`
+	Segment    string    `json:"segment,omitempty"` // empty for the whole target
+	Reason     string    `json:"reason"`
+	By         string    `json:"by"`
+	Since      time.Time `json:"since"`
+	Until      time.Time `json:"until,omitzero"`
+	UntilStart bool      `json:"until_start,omitempty"` // it also ends at the next clean start
+	Active     bool      `json:"stands"`                // it has not expired
+}
+
+func newHold(h ledger.Hold, now time.Time) Hold {
+	hold := Hold{
+		ID: h.ID, Target: h.Target, Library: h.Library, Segment: h.Segment, Reason: h.Reason, By: h.By,
+		Since: h.Since.In(now.Location()), UntilStart: h.UntilStart, Active: h.Until.IsZero() || now.Before(h.Until),
+	}
+	if !h.Until.IsZero() {
+		hold.Until = h.Until.In(now.Location())
+	}
+	return hold
+}
+
+// AddedHold is the result of [Service.AddHold].
+type AddedHold struct {
+	Hold
+	Receipt
+}
+
+// AddHold places a hold on a target's log. It works even if the configuration is
+// invalid or the target is unreachable.
+func (s *Service) AddHold(ctx context.Context, request HoldRequest) (result AddedHold, err error) {
+	target, err := s.resolveHoldTarget(ctx, request.Source, request.Target)
+	if err != nil {
+		return result, err
+	}
+	until, err := parseUntil(request.Until, target.now)
+	if err != nil {
+		return result, err
+	}
+	segment := strings.ToUpper(strings.TrimSpace(request.Segment))
+	if target.driver != nil {
+		if segment, err = platform.ParseOptionalSegment(target.driver, request.Segment); err != nil {
+			return result, invalidf("--segment of a hold on %s: %v", target.Target, err)
+		}
+	}
+	err = s.updateLedger(ctx, func(l *ledger.Ledger, dir string) error {
+		hold, err := l.AddHold(ctx, ledger.Hold{
+			Target: target.Name, Since: target.now, Until: until, Segment: segment, Reason: request.Reason, By: currentUser(),
+		})
+		if err != nil {
+			return classifyEntryError(err)
+		}
+		check := entryCheck{segment: segment, ifUnlisted: "until it is, all segments of the target are held", retainsLog: true}
+		result = AddedHold{newHold(hold, target.now), target.receipt(ctx, l, dir, check)}
+		return nil
+	})
+	return result, err
+}
+
+// resolveHoldTarget resolves the target of a hold. If its own configuration or
+// connection is broken, it is enough that an earlier run has seen the name.
+func (s *Service) resolveHoldTarget(ctx context.Context, source Source, name string) (entryTarget, error) {
+	target, err := s.resolveEntryTarget(ctx, source, name)
+	if err == nil {
+		return target, nil
+	}
+	l := s.openOptionalLedger(ctx)
+	if l == nil {
+		return target, err
+	}
+	defer s.closeLedger(l)
+	if prefix, rest, ok := strings.Cut(name, "/"); ok {
+		if p, _ := mq.ParsePlatform(prefix); p != "" && string(p) == prefix {
+			name = rest
+		}
+	}
+	if known, _ := l.Known(ctx, name); !known {
+		return target, err
+	}
+	s.Log.Warn("cannot resolve the target; using its name from the ledger", "target", name, "err", err)
+	return entryTarget{Target: mq.Target{Name: name}, now: time.Now()}, nil
+}
+
+// parseUntil parses the end of a hold: a duration from now, or an RFC 3339 time after
+// now. It returns the zero time for an empty text.
+func parseUntil(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if d, err := policies.ParseDuration(text); err == nil {
+		return now.Add(d), nil
+	}
+	until, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return until, invalidf("--until %q: write it as 7d, 36h or 2026-06-04T12:00:00+02:00", text)
+	}
+	if !until.After(now) {
+		return until, invalidf("--until %s is not after %s, the time on the target's clock", text, now.Format(time.RFC3339))
+	}
+	return until, nil
+}
+
+// Holds returns the holds on the matching targets that have not been lifted,
+// including expired ones.
+func (s *Service) Holds(ctx context.Context, source Source, patterns []string) ([]Hold, error) {
+	targets, err := s.resolveTargets(ctx, s.loadEmergencyConfig(), source, patterns)
+	if err != nil {
+		return nil, err
+	}
+	all := []Hold{}
+	err = s.readLedger(ctx, func(l *ledger.Ledger, _ string) error {
+		if l == nil {
+			return nil
+		}
+		if _, err := l.VerifyChain(ctx); err != nil {
+			s.Log.Warn("this list may be incomplete", "err", err)
+		}
+		for _, target := range targets.list {
+			holds, err := readHolds(ctx, l, targets, target)
+			if err != nil {
+				return err
+			}
+			all = append(all, holds...)
+		}
+		return nil
+	})
+	return all, err
+}
+
+func readHolds(ctx context.Context, l *ledger.Ledger, targets targetSet, target mq.Target) ([]Hold, error) {
+	holds := []Hold{}
+	recorded, err := l.Holds(ctx, target.Name)
+	if err != nil || len(recorded) == 0 {
+		return holds, err
+	}
+	now, err := targets.now(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range recorded {
+		holds = append(holds, newHold(h, now))
+	}
+	return holds, nil
+}
+
+// LiftedHold is the result of [Service.LiftHold].
+type LiftedHold struct {
+	Ledger string `json:"ledger"` // directory
+	ID     int64  `json:"lifted"`
+}
+
+// LiftHold ends a hold.
+func (s *Service) LiftHold(ctx context.Context, id int64) (result LiftedHold, err error) {
+	err = s.updateLedger(ctx, func(l *ledger.Ledger, dir string) error {
+		if err := l.LiftHold(ctx, id, currentUser()); err != nil {
+			return fmt.Errorf("in the ledger in %s: %w", dir, err)
+		}
+		result = LiftedHold{dir, id}
+		return nil
+	})
+	return result, err
+}

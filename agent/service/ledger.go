@@ -1,0 +1,219 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/store"
+)
+
+// LedgerDirName is the ledger's subdirectory of the state directory. It has mode
+// 0700, whatever else the state directory contains.
+const LedgerDirName = "ledger"
+
+// stateDir returns StateDir or the user's state directory. It never defaults to the
+// working directory, which may differ from one command to the next.
+func (s *Service) stateDir() (string, error) {
+	if s.StateDir != "" {
+		return s.StateDir, nil
+	}
+	// The XDG Base Directory Specification says to ignore a relative path.
+	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
+		return filepath.Join(dir, "mqhk"), nil
+	}
+	if dir := os.Getenv("LocalAppData"); runtime.GOOS == "windows" && dir != "" {
+		return filepath.Join(dir, "mqhk"), nil
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", invalidf("cannot find a state directory: name one with --state (%w)", err)
+	}
+	return filepath.Join(home, ".local", "state", "mqhk"), nil
+}
+
+// ledgerDir returns the ledger's directory. Results include it, so that an operator
+// notices an entry made in the wrong state directory.
+func (s *Service) ledgerDir() (string, error) {
+	dir, err := s.stateDir()
+	return filepath.Join(dir, LedgerDirName), err
+}
+
+// openLedger opens the ledger for writing and creates it if necessary.
+func (s *Service) openLedger(ctx context.Context) (*ledger.Ledger, error) {
+	dir, err := s.ledgerDir()
+	if err != nil {
+		return nil, err
+	}
+	l, err := ledger.Open(ctx, dir, ledger.Options{})
+	if err != nil {
+		return nil, classifyLedgerError(err)
+	}
+	return l, nil
+}
+
+// openLedgerReadOnly opens the ledger for reading. It returns nil if there is none.
+func (s *Service) openLedgerReadOnly(ctx context.Context) (*ledger.Ledger, error) {
+	dir, err := s.ledgerDir()
+	if err != nil {
+		return nil, err
+	}
+	l, err := ledger.OpenReadOnly(ctx, dir, ledger.Options{})
+	switch {
+	case errors.Is(err, ledger.ErrNone):
+		return nil, nil
+	case err != nil:
+		return nil, classifyLedgerError(err)
+	}
+	return l, nil
+}
+
+// openOptionalLedger opens the ledger read-only for an operation that can work
+// without it. It returns nil if there is none or it is unreadable.
+func (s *Service) openOptionalLedger(ctx context.Context) *ledger.Ledger {
+	l, err := s.openLedgerReadOnly(ctx)
+	if err != nil {
+		s.Log.Warn("continuing without the ledger", "err", err)
+	}
+	return l
+}
+
+// closeLedger closes l, which may be nil. An error is only logged, because all
+// writes are already durable.
+func (s *Service) closeLedger(l *ledger.Ledger) {
+	if l == nil {
+		return
+	}
+	if err := l.Close(); err != nil {
+		s.Log.Warn("closing the ledger", "err", err)
+	}
+}
+
+// updateLedger calls update with the ledger open for writing, and its directory.
+func (s *Service) updateLedger(ctx context.Context, update func(l *ledger.Ledger, dir string) error) error {
+	return s.useLedger(ctx, s.openLedger, update)
+}
+
+// readLedger calls read with the ledger open for reading, and its directory. The
+// ledger is nil if there is none.
+func (s *Service) readLedger(ctx context.Context, read func(l *ledger.Ledger, dir string) error) error {
+	return s.useLedger(ctx, s.openLedgerReadOnly, read)
+}
+
+func (s *Service) useLedger(ctx context.Context, open func(context.Context) (*ledger.Ledger, error), use func(*ledger.Ledger, string) error) error {
+	dir, err := s.ledgerDir()
+	if err != nil {
+		return err
+	}
+	l, err := open(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.closeLedger(l)
+	return classifyLedgerError(use(l, dir))
+}
+
+// updateAlarms records the result of an archive operation for [Service.Status]; see
+// [ledger.Ledger.ReplaceAlarms]. It never creates a ledger or fails the operation.
+func (s *Service) updateAlarms(ctx context.Context, rechecked func(ledger.Alarm) bool, raised []ledger.Alarm) {
+	ctx = context.WithoutCancel(ctx)
+	dir, err := s.ledgerDir()
+	if err == nil {
+		_, err = os.Stat(filepath.Join(dir, ledger.FileName))
+	}
+	if err == nil {
+		err = s.updateLedger(ctx, func(l *ledger.Ledger, _ string) error { return l.ReplaceAlarms(ctx, rechecked, raised) })
+	}
+	if err != nil && len(raised) > 0 {
+		s.Log.Warn("cannot record this failure; mqhk status will not show it", "err", err)
+	}
+}
+
+// recordResult raises the alarm for a command on one target, or clears it if
+// failure is nil. A command without arguments also clears those with arguments.
+func (s *Service) recordResult(ctx context.Context, command, target string, failure error) {
+	var raised []ledger.Alarm
+	if failure != nil {
+		raised = append(raised, ledger.Alarm{Command: command, Target: target, Error: failure.Error()})
+	}
+	s.updateAlarms(ctx, func(old ledger.Alarm) bool {
+		return old.Target == target && strings.HasPrefix(old.Command+" ", command+" ")
+	}, raised)
+}
+
+// LedgerHead identifies the content of a ledger.
+type LedgerHead struct {
+	Rows int64  `json:"rows"`
+	Sum  string `json:"sum"` // hash over all rows
+}
+
+// VerifyLedger reads the whole ledger and checks that it has not been modified.
+func (s *Service) VerifyLedger(ctx context.Context) (result LedgerHead, err error) {
+	err = s.readLedger(ctx, func(l *ledger.Ledger, dir string) error {
+		if l == nil {
+			return noLedgerError(dir)
+		}
+		head, err := l.Verify(ctx)
+		result = LedgerHead{head.Rows, head.Sum}
+		return err
+	})
+	return result, err
+}
+
+// Acceptance is the result of [Service.AcceptLedger].
+type Acceptance struct {
+	Accepted bool   `json:"accepted"` // false if there was nothing to accept
+	Ledger   string `json:"ledger"`   // directory
+}
+
+// AcceptLedger records that the operator accepts the ledger in its current state,
+// after it was lost, moved or restored from a copy. It writes nothing if the ledger
+// is consistent, and it never creates one.
+func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Acceptance, err error) {
+	if result.Ledger, err = s.ledgerDir(); err != nil {
+		return result, err
+	}
+	if _, err := os.Stat(filepath.Join(result.Ledger, ledger.FileName)); errors.Is(err, fs.ErrNotExist) {
+		return result, noLedgerError(result.Ledger)
+	}
+	config, err := s.LoadConfig()
+	if err != nil {
+		return result, err
+	}
+	stores, err := newStores(config, false)
+	if err != nil {
+		return result, err
+	}
+	err = s.updateLedger(ctx, func(l *ledger.Ledger, _ string) (err error) {
+		if result.Accepted, err = needsAcceptance(ctx, l, stores); err != nil || !result.Accepted {
+			return err
+		}
+		return classifyEntryError(l.Accept(ctx, currentUser(), reason))
+	})
+	return result, err
+}
+
+// needsAcceptance reports whether the ledger fails verification (the finding
+// ledger-broken) or the stores hold copies from runs that it lacks (ledger-empty).
+func needsAcceptance(ctx context.Context, l *ledger.Ledger, stores map[string]store.Store) (bool, error) {
+	_, err := l.Verify(ctx)
+	if errors.As(err, new(*ledger.Broken)) {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	unknownRuns, err := run.Strangers(ctx, l, stores, "")
+	return len(unknownRuns) > 0, err
+}
+
+func noLedgerError(dir string) error {
+	return failed(fmt.Errorf("%w: %s (is --state right?)", ledger.ErrNone, dir))
+}

@@ -1,0 +1,207 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/internal/fsys"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Threshold is the least severity of a finding that counts as a failure. With the
+// zero value no finding does.
+type Threshold struct {
+	least   finding.Severity
+	enabled bool
+}
+
+// ParseThreshold parses "warning", "critical" or "never".
+func ParseThreshold(text string) (Threshold, error) {
+	if text == "never" {
+		return Threshold{}, nil
+	}
+	least, err := finding.ParseSeverity(text)
+	if err != nil || least == finding.Info {
+		return Threshold{}, invalidf("--fail-on %q is not one of warning, critical, never", text)
+	}
+	return Threshold{least, true}, nil
+}
+
+// Includes reports whether a finding of the given severity counts as a failure.
+func (t Threshold) Includes(severity finding.Severity) bool { return t.enabled && severity >= t.least }
+
+// StatusLimits are the conditions under which a monitor considers a task healthy.
+// The zero value checks nothing.
+type StatusLimits struct {
+	MaxAge time.Duration // of the last successful run; 0 means any age
+	FailOn Threshold     // for the findings of the last run
+}
+
+func (l StatusLimits) isSet() bool { return l.MaxAge > 0 || l.FailOn.enabled }
+
+// violations returns one line for each violation of the limits. It checks the
+// scheduled tasks or, if there are none, the tasks that have ever run. Having
+// nothing to check is a violation too, so that such a monitor does not stay green.
+func (l StatusLimits) violations(targets []TargetStatus) []string {
+	lines := []string{}
+	if !l.isSet() {
+		return lines
+	}
+	anyScheduled, anyRan := false, false
+	for _, t := range targets {
+		for _, task := range t.Tasks {
+			anyScheduled, anyRan = anyScheduled || task.Mode != "", anyRan || task.Last != nil
+		}
+	}
+	if !anyScheduled && !anyRan {
+		return append(lines, "NOTHING TO WATCH: no task has a schedule, and none was ever run")
+	}
+	for _, t := range targets {
+		for _, task := range t.Tasks {
+			if anyScheduled && task.Mode != "" || !anyScheduled && task.Last != nil {
+				lines = append(lines, l.taskViolations(t.Name, task)...)
+			}
+		}
+	}
+	return lines
+}
+
+func (l StatusLimits) taskViolations(target string, task TaskStatus) []string {
+	var lines []string
+	subject := target + " " + task.Task
+	lastGood, noun := task.LastGood, "good run"
+	if task.Mode == string(policies.Apply) { // a manual dry run does not show that the schedule works
+		lastGood, noun = task.LastApply, "good apply"
+	}
+	switch {
+	case l.MaxAge == 0:
+	case lastGood == nil:
+		lines = append(lines, fmt.Sprintf("TOO OLD: %s: no %s ever", subject, noun))
+	case time.Duration(lastGood.AgeSeconds)*time.Second > l.MaxAge:
+		lines = append(lines, fmt.Sprintf("TOO OLD: %s: the last %s was %s ago, more than %s", subject, noun, lastGood.Age, formatDuration(l.MaxAge)))
+	}
+	if l.FailOn.enabled && task.Error != "" && task.Last.Mode != string(policies.Apply) { // see failedApplies
+		lines = append(lines, fmt.Sprintf("FAILED: %s: the last run: %s", subject, task.Error))
+	}
+	for _, f := range task.Findings {
+		if l.FailOn.Includes(f.Severity) {
+			lines = append(lines, fmt.Sprintf("FOUND: %s: %s %s in the last run", subject, f.Severity, f.Code))
+		}
+	}
+	return lines
+}
+
+// Failure is an operation that failed and has not succeeded since.
+type Failure struct {
+	Target    string    `json:"target,omitempty"` // empty: not limited to one target
+	Operation string    `json:"operation"`        // a command, or "POLICY/TASK apply"
+	At        time.Time `json:"at"`
+	Error     string    `json:"error"`
+}
+
+// String formats f as one line.
+func (f Failure) String() string {
+	return fmt.Sprintf("FAILED: %s at %s: %s", strings.TrimSpace(f.Target+" "+f.Operation),
+		f.At.UTC().Format(time.RFC3339), strings.ReplaceAll(f.Error, "\n", "; "))
+}
+
+// unresolvedFailures returns the failures of the ledger itself, of applies and
+// of archive commands on the targets. The ledger, which is in dir, may be nil.
+func unresolvedFailures(ctx context.Context, l *ledger.Ledger, dir string, targets []TargetStatus, maxAge time.Duration) ([]Failure, error) {
+	failures := []Failure{}
+	if l == nil {
+		return failures, nil
+	}
+	if err := checkLedgerSpace(l, dir); err != nil {
+		failures = append(failures, Failure{Operation: "ledger space check", At: time.Now(), Error: err.Error()})
+	}
+	if _, err := l.VerifyChain(ctx); err != nil {
+		return append(failures, Failure{Operation: "history verify", At: time.Now(), Error: err.Error()}), ctx.Err()
+	}
+	for _, t := range targets {
+		applies, err := failedApplies(ctx, l, t, maxAge)
+		if err != nil {
+			return nil, err
+		}
+		failures = append(failures, applies...)
+	}
+	alarms, err := l.Alarms(ctx)
+	for _, a := range alarms {
+		if a.Target == "" || slices.ContainsFunc(targets, func(t TargetStatus) bool { return t.Name == a.Target }) {
+			failures = append(failures, Failure{a.Target, a.Command, a.At, a.Error})
+		}
+	}
+	return failures, err
+}
+
+// minLedgerSpace is the free space, in bytes, that an apply may need: SQLite's
+// WAL grows to about 4 MiB, and a checkpoint then copies it into the database.
+const minLedgerSpace = 8 << 20
+
+// checkLedgerSpace returns an error if the ledger in dir has too little space.
+// A run that fails for that reason cannot record its failure, even when there
+// is still enough space to open the ledger.
+func checkLedgerSpace(l *ledger.Ledger, dir string) error {
+	size, free, err := fsys.DiskSpace(dir)
+	if err == nil && size > 0 && free < minLedgerSpace { // some file systems report no size
+		return fmt.Errorf("%s: the file system is full or nearly full (%d KiB free), so runs may fail without a record; free at least %d MiB",
+			dir, free>>10, minLedgerSpace>>20)
+	}
+	if l.DiskFull() { // for example, a quota
+		return ledger.ErrFull
+	}
+	return nil
+}
+
+// failedApplies returns the tasks whose latest finished apply on the target
+// failed; a later dry run does not hide that. A task that is not scheduled in
+// apply mode may never run again, so its failure expires after maxAge, if set.
+func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, maxAge time.Duration) ([]Failure, error) {
+	var failures []Failure
+	seen := make(map[string]bool)
+	for _, r := range target.runs {
+		if r.Mode != string(policies.Apply) || r.Finished.IsZero() {
+			continue
+		}
+		expired := maxAge > 0 && target.Now.Sub(r.Started) > maxAge
+		for i, t := range r.Targets {
+			task := schedule.Name(t.Policy, t.Task)
+			if t.Target != target.Name || seen[task] {
+				continue
+			}
+			seen[task] = true
+			scheduled := slices.ContainsFunc(target.Tasks, func(s TaskStatus) bool { return s.Task == task && s.Mode == string(policies.Apply) })
+			if t.Good || expired && !scheduled {
+				continue
+			}
+			full, err := l.Run(ctx, r.ID)
+			if err != nil {
+				return nil, err
+			}
+			if reason := applyFailure(full.Targets[i]); reason != "" {
+				failures = append(failures, Failure{target.Name, task + " apply", r.Started, reason + "; see mqhk history " + r.ID})
+			}
+		}
+	}
+	return failures, nil
+}
+
+// applyFailure describes why an apply failed, or returns "" if it did not.
+func applyFailure(t record.Target) string {
+	failures := slices.DeleteFunc(slices.Clone(t.Actions), func(a record.Action) bool {
+		return a.Outcome != string(plugins.Failed) && a.Outcome != string(plugins.Unknown)
+	})
+	if t.Error != "" || len(failures) == 0 {
+		return t.Error
+	}
+	return fmt.Sprintf("%d of %d actions failed, first %s %s: %s", len(failures), len(t.Actions), failures[0].Kind, failures[0].Object, failures[0].Evidence)
+}

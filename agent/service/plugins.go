@@ -1,0 +1,237 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/pluginhost/registry"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Builtin is a plugin that is compiled into the program.
+type Builtin struct {
+	Plugin plugins.Plugin
+
+	// Allow is what the plugin may do in a task that has no allow list.
+	Allow policies.Capabilities
+}
+
+// Builtins maps names to built-in plugins.
+type Builtins map[string]Builtin
+
+// Names returns the names in sorted order.
+func (b Builtins) Names() []string { return slices.Sorted(maps.Keys(b)) }
+
+// Schemas returns the schema of each plugin's config block.
+func (b Builtins) Schemas() map[string]schema.Schema {
+	schemas := make(map[string]schema.Schema)
+	for name, builtin := range b {
+		schemas[name] = builtin.Plugin.Describe().Schema
+	}
+	return schemas
+}
+
+// Registry returns the available plugins. It does not validate the configuration
+// beyond its syntax, so a task may name a plugin that is not locked yet.
+func (s *Service) Registry() (*registry.Roster, error) {
+	var paths []string
+	if path, ok := s.FindConfig(); ok {
+		paths = []string{path}
+	}
+	config, err := policies.Load(policies.Checks{}, paths...)
+	if err != nil {
+		return nil, invalid(err)
+	}
+	return s.registryFor(config), nil
+}
+
+func (s *Service) registryFor(config *policies.Configuration) *registry.Roster {
+	available := &registry.Roster{Builtins: s.Builtins.Names(), Settings: config.Plugins}
+	if path, ok := s.FindConfig(); ok {
+		available.Config = lockFileDir(path)
+	}
+	if s.ConfigPath != "" {
+		available.Command = []string{"mqhk", "--config", s.ConfigPath}
+	}
+	return available
+}
+
+// DescribePlugin starts a plugin and returns its description and the SHA-256 hash
+// of its executable. A third-party plugin must be locked.
+func (s *Service) DescribePlugin(ctx context.Context, available *registry.Roster, name string) (plugins.Description, string, error) {
+	process, err := available.Start(ctx, name, s.Log.Handler())
+	if err != nil {
+		if names := available.Names(); !slices.Contains(names, name) {
+			return plugins.Description{}, "", invalidf("unknown plugin %q; available plugins: %s", name, strings.Join(names, ", "))
+		}
+		return plugins.Description{}, "", PluginError(name, err)
+	}
+	description, hash := process.Describe(), process.SHA256()
+	if err := process.Stop(); err != nil { //nolint:contextcheck // it must stop even if ctx is canceled
+		s.Log.Warn("plugin did not stop cleanly", "plugin", name, "err", err)
+	}
+	return description, hash, nil
+}
+
+// PluginError classifies an error from starting or locking a plugin. Errors in the
+// lock file count as invalid configuration.
+func PluginError(name string, err error) error {
+	if errors.As(err, new(policies.Diagnostics)) {
+		return invalid(err)
+	}
+	return &Error{PluginFailed, fmt.Errorf("plugin %s: %w", name, err)}
+}
+
+// checkTasks has the plugins validate their tasks, as a run does before its first
+// query.
+func (s *Service) checkTasks(ctx context.Context, available *registry.Roster, config *policies.Configuration) error {
+	diagnostics := s.checkBuiltinTasks(ctx, config)
+	err := s.checkThirdPartyTasks(ctx, available, config.Policies)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case len(diagnostics) > 0:
+		return invalid(diagnostics)
+	}
+	return err
+}
+
+// checkBuiltinTasks returns the errors that built-in plugins find beyond their
+// schemas. The plugins are called in this process.
+func (s *Service) checkBuiltinTasks(ctx context.Context, config *policies.Configuration) policies.Diagnostics {
+	var diagnostics policies.Diagnostics
+	for _, policy := range config.Policies {
+		for _, task := range policy.Tasks {
+			plugin := s.Builtins[task.Plugin].Plugin
+			checker, ok := plugin.(plugins.Checker)
+			if !ok {
+				continue
+			}
+			settings, err := policies.DecodeConfig(task.Config, plugin.Describe().Schema)
+			if err != nil {
+				continue // already reported by policies.Load
+			}
+			request := plugins.Request{Task: policy.Name + "/" + task.Name, Round: 1, Config: settings, Promise: task.Promise(), Store: task.Store}
+			diagnostics = append(diagnostics, policies.Complain(task, checkOnTargets(ctx, checker, request, config.TargetsOf(task)))...)
+		}
+	}
+	return diagnostics
+}
+
+// checkOnTargets checks request for each target, or once without a target if there
+// are none. It removes duplicate diagnostics.
+func checkOnTargets(ctx context.Context, checker plugins.Checker, request plugins.Request, targets []policies.Target) []policies.Complaint {
+	if len(targets) == 0 {
+		targets = []policies.Target{{}}
+	}
+	var diagnostics []policies.Complaint
+	for _, target := range targets {
+		request.Target = target.Target
+		for _, d := range checker.Check(ctx, request) {
+			diagnostics = append(diagnostics, policies.Complaint{Path: d.Path, Text: d.Text})
+		}
+	}
+	slices.SortFunc(diagnostics, func(a, b policies.Complaint) int {
+		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Text, b.Text))
+	})
+	return slices.Compact(diagnostics)
+}
+
+// checkThirdPartyTasks validates config blocks against the schemas of third-party
+// plugins, which it starts to get them. A plugin that cannot be started causes only
+// a warning, because it need not be installed where policies are written.
+func (s *Service) checkThirdPartyTasks(ctx context.Context, available *registry.Roster, selected []policies.Policy) error {
+	schemas := make(map[string]*schema.Schema) // nil if the plugin is unavailable
+	var diagnostics policies.Diagnostics
+	for _, policy := range selected {
+		for _, task := range policy.Tasks {
+			if slices.Contains(available.Builtins, task.Plugin) {
+				continue // already checked by policies.Load
+			}
+			pluginSchema, cached := schemas[task.Plugin]
+			if !cached {
+				pluginSchema = s.pluginSchema(ctx, available, task.Plugin)
+				schemas[task.Plugin] = pluginSchema
+			}
+			if pluginSchema == nil {
+				continue
+			}
+			var found policies.Diagnostics
+			if _, err := policies.DecodeConfig(task.Config, *pluginSchema); errors.As(err, &found) {
+				diagnostics = append(diagnostics, found...)
+			} else if err != nil {
+				return failed(fmt.Errorf("checking task %s of policy %s: %w", task.Name, policy.Name, err))
+			}
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case len(diagnostics) > 0:
+		return invalid(diagnostics)
+	}
+	return nil
+}
+
+// pluginSchema returns a plugin's schema, or nil if the plugin cannot be started.
+func (s *Service) pluginSchema(ctx context.Context, available *registry.Roster, name string) *schema.Schema {
+	description, _, err := s.DescribePlugin(ctx, available, name)
+	if err != nil {
+		s.Log.Warn("the settings of a plugin are not checked", "plugin", name, "err", err)
+		return nil
+	}
+	return &description.Schema
+}
+
+// pluginStarter starts built-in and locked plugins for a run.
+type pluginStarter struct {
+	registry *registry.Roster
+	log      slog.Handler
+}
+
+// Start starts the named plugin.
+func (s pluginStarter) Start(ctx context.Context, name string) (run.Plugin, error) {
+	process, err := s.registry.Start(ctx, name, s.log)
+	if err != nil {
+		return nil, err
+	}
+	return runningPlugin{process, s.log}, nil
+}
+
+// runningPlugin adapts a plugin process to [run.Plugin]. It forwards the plugin's
+// log records and progress.
+type runningPlugin struct {
+	*pluginhost.Process
+	log slog.Handler
+}
+
+// Plan implements [run.Plugin].
+func (p runningPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	return p.Process.Plan(ctx, request, querier, p.events(progress))
+}
+
+// Confirm implements [run.Plugin].
+func (p runningPlugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error) {
+	return p.Process.Confirm(ctx, action, querier, p.events(progress))
+}
+
+// Perform implements [run.Plugin].
+func (p runningPlugin) Perform(ctx context.Context, action plugins.Action, querier mq.Asker,
+	execute func(context.Context, plugins.Command) (mq.Answer, error), progress func(string)) (plugins.Result, error) {
+	return p.Process.Perform(ctx, action, querier, execute, p.events(progress))
+}
+
+func (p runningPlugin) events(progress func(string)) pluginhost.Events {
+	return pluginhost.Events{Log: p.log, Progress: func(_, _ int64, step string) { progress(step) }}
+}

@@ -1,0 +1,135 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// RestoreRequest is the input of [Service.Restore]. Exactly one of Segments, Needed
+// and For must be set.
+type RestoreRequest struct {
+	Source
+	Target   string
+	Segments []string // names or ranges A..B
+	Needed   bool     // all missing segments that any recovery requires
+	For      string   // the missing segments for "restart" or "media" recovery
+	Store    string   // default all
+	Until    string   // end of the hold on restored segments, as in HoldRequest
+	DryRun   bool
+}
+
+func (r RestoreRequest) validate() error {
+	selectors := 0
+	for _, isSet := range []bool{r.Needed, r.For != "", len(r.Segments) > 0} {
+		if isSet {
+			selectors++
+		}
+	}
+	kind := recovery.ParseNeedKind(r.For)
+	switch {
+	case selectors != 1:
+		return invalidf("specify what to restore with exactly one of: segment names, --needed, --for restart or --for media")
+	case r.For != "" && kind != recovery.Restart && kind != recovery.Media:
+		return invalidf("--for %q is not one of restart, media", r.For)
+	}
+	return nil
+}
+
+// Restore copies segments from the stores back to the target and places a hold on
+// them. It works even if the ledger is damaged or unrelated parts of the
+// configuration are invalid. It may return results together with an error.
+func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]run.Restored, error) {
+	if err := request.validate(); err != nil {
+		return nil, err
+	}
+	sess, err := s.newTargetSession(ctx, s.loadEmergencyConfig(), Selection{Source: request.Source, Targets: []string{request.Target}})
+	if err != nil {
+		return nil, err
+	}
+	defer sess.close()
+	options, err := sess.restoreOptions(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	results, err := run.Restore(ctx, options)
+	if errors.Is(err, run.ErrNoCopy) || errors.Is(err, run.ErrNoRange) {
+		return results, invalid(err)
+	}
+	if !request.DryRun {
+		command := strings.Join(append([]string{"archive restore"}, options.Segments...), " ")
+		if request.For != "" {
+			command += " --for " + request.For
+		}
+		s.recordResult(ctx, command, options.Target.Name, cmp.Or(err, firstRestoreFailure(results)))
+	}
+	return results, classifyLedgerError(err)
+}
+
+// restoreOptions resolves a request and attaches the ledger: read-only in a dry run,
+// or if it cannot be written.
+func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (run.RestoreOrder, error) {
+	options := run.RestoreOrder{Needed: request.Needed || request.For != "", For: recovery.ParseNeedKind(request.For), Store: request.Store}
+	var err error
+	if options.Target, err = s.targets.single(request.Target); err != nil {
+		return options, err
+	}
+	if s.targets.isTranscript(options.Target) {
+		return options, invalidf("%s is a recorded transcript and cannot be restored to", options.Target)
+	}
+	if err := s.checkStoreName(request.Store); err != nil {
+		return options, err
+	}
+	for _, text := range request.Segments {
+		segments, err := drivers.For(options.Target).ParseRange(text)
+		if err != nil {
+			return options, invalid(err)
+		}
+		options.Segments = append(options.Segments, segments)
+	}
+	if request.Until != "" {
+		now, err := s.targets.now(ctx, options.Target)
+		if err != nil {
+			return options, err
+		}
+		if options.Until, err = parseUntil(request.Until, now); err != nil {
+			return options, err
+		}
+	}
+
+	mode := connect.Plan
+	var l *ledger.Ledger
+	if !request.DryRun {
+		mode = connect.Apply
+		callHook(s.Hooks.BeforeApply)
+		if l, err = s.openLedger(ctx); err != nil {
+			s.Log.Warn("cannot write the ledger", "err", err)
+		}
+	}
+	if l == nil {
+		l = s.openOptionalLedger(ctx)
+	}
+	s.attach(l)
+	options.Order, err = s.runOptions(mode)
+	return options, err
+}
+
+// firstRestoreFailure returns an error for the first segment that could not be
+// restored, or nil.
+func firstRestoreFailure(results []run.Restored) error {
+	for _, r := range results {
+		if r.State == plugins.Failed {
+			return fmt.Errorf("%s: %s", r.Name(), r.Evidence)
+		}
+	}
+	return nil
+}

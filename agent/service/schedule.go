@@ -1,0 +1,99 @@
+package service
+
+import (
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// nextSchema identifies the JSON format of [UpcomingRuns].
+const nextSchema = "mqhk.next/v1"
+
+// UpcomingRuns lists the next scheduled runs of each task.
+type UpcomingRuns struct {
+	Schema string         `json:"schema"`
+	From   time.Time      `json:"from"`
+	Tasks  []TaskSchedule `json:"tasks"`
+}
+
+// TaskSchedule is a task's schedule and its next runs. Cron is empty if the task has
+// no schedule.
+type TaskSchedule struct {
+	Policy   string        `json:"policy"`
+	Task     string        `json:"task"`
+	Plugin   string        `json:"plugin"`
+	Cron     string        `json:"cron,omitempty"`
+	Timezone string        `json:"timezone,omitempty"`
+	Mode     string        `json:"mode,omitempty"`
+	Jitter   string        `json:"jitter,omitempty"`
+	Warning  string        `json:"warning,omitempty"`
+	Runs     []UpcomingRun `json:"runs"`
+}
+
+// UpcomingRun is one scheduled run.
+type UpcomingRun struct {
+	Key    string    `json:"key"`    // the wall-clock time that the schedule names
+	At     time.Time `json:"at"`     // when it is due, in the schedule's time zone
+	Starts time.Time `json:"starts"` // At plus the jitter
+	Local  time.Time `json:"local"`  // Starts in this machine's time zone
+}
+
+// UpcomingRuns returns the first count runs from a given time for each task of the
+// selected policies.
+func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) (UpcomingRuns, error) {
+	result := UpcomingRuns{Schema: nextSchema, From: from, Tasks: []TaskSchedule{}}
+	config, err := s.load(s.checksWithScheduleWarnings())
+	if err != nil {
+		return result, err
+	}
+	selected, err := SelectPolicies(config, policyNames)
+	if err != nil {
+		return result, err
+	}
+	for _, policy := range selected {
+		for _, task := range policy.Tasks {
+			taskSchedule, err := newTaskSchedule(policy, task, from, count)
+			if err != nil {
+				return result, err
+			}
+			result.Tasks = append(result.Tasks, taskSchedule)
+		}
+	}
+	return result, nil
+}
+
+func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time, count int) (TaskSchedule, error) {
+	result := TaskSchedule{Policy: policy.Name, Task: task.Name, Plugin: task.Plugin, Runs: []UpcomingRun{}}
+	block := policy.ScheduleOf(task)
+	if block == nil {
+		return result, nil
+	}
+	parsed, err := schedule.Parse(block.Cron, block.Timezone)
+	if err != nil {
+		return result, invalidf("schedule in %s: %w", block.At, err)
+	}
+	result.Cron, result.Timezone = block.Cron, block.Timezone
+	result.Mode, result.Warning = string(block.Mode), parsed.Warning()
+	if block.Jitter > 0 {
+		result.Jitter = formatDuration(block.Jitter)
+	}
+	entry := schedule.Entry{Name: schedule.Name(policy.Name, task.Name), Schedule: parsed, Jitter: block.Jitter}
+	for _, due := range entry.From(from, count) {
+		result.Runs = append(result.Runs, UpcomingRun{due.Firing.Key, due.Firing.At, due.Start, due.Start.Local()})
+	}
+	return result, nil
+}
+
+// formatDuration formats d without trailing zero units: 2h instead of 2h0m0s.
+func formatDuration(d time.Duration) string {
+	text := d.String()
+	if d%time.Minute == 0 {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if d%time.Hour == 0 {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}

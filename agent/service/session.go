@@ -1,0 +1,183 @@
+package service
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// session holds the configuration, policies, targets, stores and ledger of one
+// operation.
+type session struct {
+	*Service
+	config        *policies.Configuration
+	configChanged func() bool
+	policies      []policies.Policy
+	targets       targetSet
+	state         run.Knowledge // the ledger is nil until it is attached
+}
+
+// newSession reads the configuration and resolves a selection.
+func (s *Service) newSession(ctx context.Context, selection Selection) (*session, error) {
+	changed := s.watchConfig(selection.Policies)
+	config, err := s.LoadConfig()
+	if err != nil {
+		return nil, err
+	}
+	selected, err := SelectPolicies(config, selection.Policies)
+	if err != nil {
+		return nil, err
+	}
+	sess, err := s.newTargetSession(ctx, config, selection)
+	if err != nil {
+		return nil, err
+	}
+	sess.policies, sess.configChanged = selected, changed
+	return sess, nil
+}
+
+// newTargetSession resolves the selected targets and the stores, but no policies.
+func (s *Service) newTargetSession(ctx context.Context, config *policies.Configuration, selection Selection) (*session, error) {
+	sess := &session{Service: s, config: config}
+	var err error
+	if sess.targets, err = s.resolveTargets(ctx, config, selection.Source, selection.Targets); err != nil {
+		return nil, err
+	}
+	if sess.state.Stores, err = newStores(config, selection.NoRateLimit); err != nil {
+		return nil, err
+	}
+	return sess, nil
+}
+
+// attachReadOnly attaches the ledger for reading, if there is one.
+func (s *session) attachReadOnly(ctx context.Context) error {
+	l, err := s.openLedgerReadOnly(ctx)
+	if err == nil {
+		s.attach(l)
+	}
+	return err
+}
+
+// attachWritable attaches the ledger for writing.
+func (s *session) attachWritable(ctx context.Context) error {
+	l, err := s.openLedger(ctx)
+	if err == nil {
+		s.attach(l)
+	}
+	return err
+}
+
+// attach makes the stores and l, which may be nil, available to queries on the
+// targets. It may be called once.
+func (s *session) attach(l *ledger.Ledger) {
+	s.state.Ledger = l
+	s.targets = s.targets.withAgentState(s.state)
+}
+
+func (s *session) close() { s.closeLedger(s.state.Ledger) }
+
+// runOptions returns the options for package run. It is the only place that builds
+// them, so that every operation is subject to [retentionConstraints].
+func (s *session) runOptions(mode connect.Mode) (run.Order, error) {
+	host, _ := os.Hostname() // optional in reports
+	options := run.Order{
+		ID:       newRunID(time.Now()),
+		Host:     host,
+		Policies: s.policies,
+		Targets:  s.targets.list,
+		Gate:     connect.New(mode, s.targets.dialers()),
+		Plugins:  pluginStarter{s.registryFor(s.config), s.Log.Handler()},
+		Log:      s.Log,
+		Progress: func(target, step string) { s.Log.Debug("planning", "target", target, "doing", step) },
+		Now:      time.Now,
+		Ledger:   s.state.Ledger,
+		Keepers:  s.state.Stores,
+		Binds:    retentionConstraints(s.config),
+		By:       currentUser(),
+
+		ConfigChanged: s.configChanged,
+	}
+	var err error
+	if options.Stores, err = storeInfos(s.config); err != nil {
+		return options, err
+	}
+	for _, t := range s.targets.list {
+		if s.targets.isSimulated(t) {
+			options.Simulated = append(options.Simulated, t.Name)
+		}
+	}
+	for _, task := range options.Idle() {
+		s.Log.Warn("task matches no target", "task", task)
+	}
+	return options, nil
+}
+
+// retentionConstraints returns a function that lists the retention rules of all
+// tasks that are scheduled in apply mode and may delete on a target. A segment is
+// deleted only if each of them permits it, including tasks outside the current run.
+func retentionConstraints(config *policies.Configuration) func(mq.Target) []run.Binding {
+	return func(target mq.Target) []run.Binding {
+		var constraints []run.Binding
+		for _, policy := range config.Policies {
+			for _, task := range policy.Tasks {
+				s := policy.ScheduleOf(task)
+				if s != nil && s.Mode == policies.Apply && target.Matches(task.Targets) && mayDelete(task) {
+					constraints = append(constraints, run.BindingOf(policy, task))
+				}
+			}
+		}
+		return constraints
+	}
+}
+
+// mayDelete reports whether a task allows its plugin to remove segments, directly or
+// by telling the queue manager that it may remove them.
+func mayDelete(task policies.Task) bool {
+	return slices.ContainsFunc(policies.Actions(
+		policies.AllowDelete, policies.AllowMarkArchived, policies.AllowDeleteArchiveLogs, policies.AllowMigrateArchiveLogs), task.Allow.Has)
+}
+
+// newRunID returns an ID that sorts by time. A random suffix distinguishes runs
+// that start in the same millisecond.
+func newRunID(now time.Time) string {
+	suffix := make([]byte, 3)
+	_, _ = rand.Read(suffix) // crypto/rand never fails
+	return now.UTC().Format("20060102T150405.000Z") + "-" + hex.EncodeToString(suffix)
+}
+
+// warnUnmatched logs each target that no task will work on.
+func (s *session) warnUnmatched() {
+	for _, t := range s.targets.list {
+		if !s.hasTaskFor(t) {
+			s.Log.Warn("target skipped: no task of the selected policies matches it", "target", t.String())
+		}
+	}
+}
+
+func (s *session) hasTaskFor(target mq.Target) bool {
+	for _, policy := range s.policies {
+		for _, task := range policy.Tasks {
+			if target.Matches(task.Targets) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// checkStoreName returns an error unless name is empty or a configured store.
+func (s *session) checkStoreName(name string) error {
+	if _, ok := s.state.Stores[name]; name != "" && !ok {
+		return invalidf("--store %q is not in the configuration", name)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package service
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// A task constrains other runs only if it is scheduled in apply mode, may delete, and
+// matches the target.
+func TestRetentionConstraints(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "site.hcl")
+	text := `
+policy "night" {
+  schedule {
+    cron     = "0 2 * * *"
+    timezone = "Europe/Berlin"
+    mode     = "apply"
+  }
+  task "journal" "orders" {
+    targets  = ["ibmi/ORDERS"]
+    strategy = "conservative"
+  }
+  task "journal" "watched" {
+    targets  = ["ibmi/*"]
+    strategy = "fast-startup"
+    schedule {
+      cron     = "@daily"
+      timezone = "UTC"
+      mode     = "plan"
+    }
+  }
+  task "journal" "deletes-none" {
+    targets  = ["ibmi/*"]
+    strategy = "aggressive"
+    allow    = ["command:CHGJRN", "archive", "alert"]
+  }
+}
+policy "by-hand" {
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+  }
+}
+`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	deletes := Builtin{Plugin: journal.Plugin{}, Allow: policies.Actions(policies.AllowArchive, policies.AllowDelete)}
+	checks := (&Service{Builtins: Builtins{journal.Name: deletes}}).Checks()
+	config, err := policies.Load(checks, file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sess := &session{Service: &Service{Log: slog.New(slog.DiscardHandler)}, config: config}
+	options, err := sess.runOptions(connect.Apply)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := options.Binds(mq.Target{Name: "ORDERS", Platform: mq.IBMi}); len(got) != 1 || got[0].Policy != "night" || got[0].Promise.Strategy != recovery.Conservative {
+		t.Errorf("ORDERS: %+v", got)
+	}
+	if got := options.Binds(mq.Target{Name: "PAY", Platform: mq.IBMi}); len(got) != 0 {
+		t.Errorf("PAY: %+v", got)
+	}
+}

@@ -1,0 +1,260 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// statusSchema identifies the JSON format of [Status].
+const statusSchema = "mqhk.status/v1"
+
+// Status is the state of the tasks on each target, according to the ledger.
+type Status struct {
+	Schema   string         `json:"schema"`
+	Ledger   string         `json:"ledger"`              // directory
+	NoLedger bool           `json:"no_ledger,omitempty"` // the directory contains no ledger
+	Targets  []TargetStatus `json:"targets"`
+	Failures []Failure      `json:"failures"` // unresolved
+	Reasons  []string       `json:"reasons"`  // one line for each violation of the limits
+}
+
+// TargetStatus is the status of one target.
+type TargetStatus struct {
+	Name  string       `json:"name"`
+	Tasks []TaskStatus `json:"tasks"`
+	Open  []OpenAction `json:"open"`
+	Holds []Hold       `json:"holds"` // only active ones
+	Now   time.Time    `json:"now"`   // on this machine's clock
+
+	runs []ledger.Summary // newest first
+}
+
+// TaskStatus is the status of one task on one target.
+type TaskStatus struct {
+	Task      string      `json:"task"`                 // policy/task
+	Mode      string      `json:"mode,omitempty"`       // of its schedule; empty if it has none
+	LastGood  *RunStatus  `json:"last_good,omitempty"`  // last successful run
+	Last      *RunStatus  `json:"last,omitempty"`       // last run with any outcome
+	LastApply *RunStatus  `json:"last_apply,omitempty"` // last successful run that was not a dry run
+	Missed    []MissedRun `json:"missed"`               // since the last scheduled run that took place
+
+	// Findings and Error are those of the last run.
+	Findings []FindingStatus `json:"findings"`
+	Error    string          `json:"error,omitempty"`
+}
+
+// FindingStatus is a finding without its text, which is in the run's record.
+type FindingStatus struct {
+	Severity finding.Severity `json:"severity"`
+	Code     finding.Code     `json:"code"`
+}
+
+// RunStatus describes a run of a task.
+type RunStatus struct {
+	Run        string    `json:"run"`
+	Mode       string    `json:"mode"`
+	Started    time.Time `json:"started"`
+	Age        string    `json:"age"`
+	AgeSeconds int64     `json:"age_seconds"`
+	Outcome    string    `json:"outcome"`
+}
+
+// MissedRun is a scheduled run that did not take place.
+type MissedRun struct {
+	Key string `json:"key"`
+	Why string `json:"why"`
+}
+
+// OpenAction is an action with a recorded intent but no outcome.
+type OpenAction struct {
+	Task   string    `json:"task"`
+	Run    string    `json:"run"`
+	Action string    `json:"action"`
+	Object string    `json:"object"`
+	At     time.Time `json:"at"`
+	State  string    `json:"state,omitempty"` // pending or unknown, once a run has checked it
+	Live   bool      `json:"live"`            // another process may be performing it now
+}
+
+// Status reads the status of the selected policies and targets from the ledger and
+// checks it against limits. It does not query any target.
+func (s *Service) Status(ctx context.Context, selection Selection, limits StatusLimits) (Status, error) {
+	status := Status{Schema: statusSchema, Targets: []TargetStatus{}}
+	config, err := s.LoadConfig()
+	if err != nil {
+		return status, err
+	}
+	selected, err := SelectPolicies(config, selection.Policies)
+	if err != nil {
+		return status, err
+	}
+	targets, err := s.resolveTargets(ctx, config, selection.Source, selection.Targets)
+	if err != nil {
+		return status, err
+	}
+	err = s.readLedger(ctx, func(l *ledger.Ledger, dir string) (err error) {
+		status.Ledger, status.NoLedger = dir, l == nil
+		now := time.Now().Truncate(time.Second)
+		for _, target := range targets.list {
+			targetStatus := TargetStatus{Name: target.Name, Tasks: []TaskStatus{}, Open: []OpenAction{}, Holds: []Hold{}, Now: now}
+			if err := targetStatus.read(ctx, l, targets, target); err != nil {
+				return err
+			}
+			if err := targetStatus.addTasks(ctx, l, selected, target); err != nil {
+				return err
+			}
+			status.Targets = append(status.Targets, targetStatus)
+		}
+		status.Failures, err = unresolvedFailures(ctx, l, dir, status.Targets, limits.MaxAge)
+		return err
+	})
+	if err != nil {
+		return status, err
+	}
+	status.Reasons = limits.violations(status.Targets)
+	if limits.isSet() {
+		for _, f := range status.Failures {
+			status.Reasons = append(status.Reasons, f.String())
+		}
+	}
+	return status, nil
+}
+
+// read reads the target's runs, open actions and holds. l may be nil.
+func (s *TargetStatus) read(ctx context.Context, l *ledger.Ledger, targets targetSet, target mq.Target) (err error) {
+	if l == nil {
+		return nil
+	}
+	if s.runs, err = l.Runs(ctx, ledger.Filter{Target: target.Name}); err != nil {
+		return err
+	}
+	intents, err := l.OpenIntents(ctx, target.Name)
+	if err != nil {
+		return err
+	}
+	for _, i := range intents {
+		s.Open = append(s.Open, OpenAction{i.Task, i.Run, i.Action.ID, i.Action.Object, i.At, string(i.State), i.Live})
+	}
+	s.Holds, err = readHolds(ctx, l, targets, target)
+	s.Holds = slices.DeleteFunc(s.Holds, func(h Hold) bool { return !h.Active })
+	return err
+}
+
+// addTasks adds the status of each task that matches the target. l may be nil.
+func (s *TargetStatus) addTasks(ctx context.Context, l *ledger.Ledger, selected []policies.Policy, target mq.Target) (err error) {
+	for _, policy := range selected {
+		for _, task := range policy.Tasks {
+			if !target.Matches(task.Targets) {
+				continue
+			}
+			status := newTaskStatus(s.runs, target.Name, policy.Name, task.Name, s.Now)
+			if block := policy.ScheduleOf(task); block != nil {
+				status.Mode = string(block.Mode)
+			}
+			if err := status.addFindings(ctx, l, target.Name, policy.Name, task.Name); err != nil {
+				return err
+			}
+			if status.Missed, err = missedRuns(ctx, l, target.Name, status.Task); err != nil {
+				return err
+			}
+			s.Tasks = append(s.Tasks, status)
+		}
+	}
+	return nil
+}
+
+// newTaskStatus finds the latest runs of a task. runs must be sorted newest first.
+func newTaskStatus(runs []ledger.Summary, target, policy, task string, now time.Time) TaskStatus {
+	status := TaskStatus{Task: schedule.Name(policy, task), Findings: []FindingStatus{}}
+	for _, r := range runs {
+		for _, t := range r.Targets {
+			if t.Target != target || t.Policy != policy || t.Task != task {
+				continue
+			}
+			age := max(now.Sub(r.Started), 0)
+			runStatus := &RunStatus{r.ID, r.Mode, r.Started, formatAge(age), int64(age / time.Second), r.Outcome}
+			succeeded := t.Good && !r.Finished.IsZero()
+			if status.Last == nil {
+				status.Last = runStatus
+			}
+			if status.LastGood == nil && succeeded {
+				status.LastGood = runStatus
+			}
+			if status.LastApply == nil && succeeded && !r.DryRun {
+				status.LastApply = runStatus
+			}
+		}
+		if status.LastGood != nil && status.LastApply != nil {
+			break
+		}
+	}
+	return status
+}
+
+// addFindings sets Findings and Error from the record of the last run.
+func (s *TaskStatus) addFindings(ctx context.Context, l *ledger.Ledger, target, policy, task string) error {
+	if l == nil || s.Last == nil {
+		return nil
+	}
+	last, err := l.Run(ctx, s.Last.Run)
+	if err != nil {
+		return err
+	}
+	for _, t := range last.Targets {
+		if t.Name != target || t.Policy != policy || t.Task != task {
+			continue
+		}
+		s.Error = t.Error
+		for _, f := range t.Findings {
+			if status := (FindingStatus{f.Severity, f.Code}); !slices.Contains(s.Findings, status) {
+				s.Findings = append(s.Findings, status)
+			}
+		}
+	}
+	return nil
+}
+
+// maxMissedRuns limits the missed runs reported for a task.
+const maxMissedRuns = 100
+
+// missedRuns returns the scheduled runs missed since the last one that took place,
+// newest first. l may be nil.
+func missedRuns(ctx context.Context, l *ledger.Ledger, target, task string) ([]MissedRun, error) {
+	missed := []MissedRun{}
+	if l == nil {
+		return missed, nil
+	}
+	scheduled, err := l.Firings(ctx, target, task, maxMissedRuns)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range scheduled {
+		if r.State != ledger.FiringMissed {
+			break
+		}
+		missed = append(missed, MissedRun{r.Key, r.Outcome})
+	}
+	return missed, nil
+}
+
+// formatAge formats d in its two largest units, such as 2d3h.
+func formatAge(d time.Duration) string {
+	d = max(d, 0).Round(time.Second)
+	switch {
+	case d >= 24*time.Hour:
+		return fmt.Sprintf("%dd%dh", d/(24*time.Hour), d%(24*time.Hour)/time.Hour)
+	case d >= time.Hour:
+		return fmt.Sprintf("%dh%dm", d/time.Hour, d%time.Hour/time.Minute)
+	case d >= time.Minute:
+		return fmt.Sprintf("%dm%ds", d/time.Minute, d%time.Minute/time.Second)
+	}
+	return fmt.Sprintf("%ds", d/time.Second)
+}

@@ -1,0 +1,67 @@
+package service
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+)
+
+func TestFormatAge(t *testing.T) {
+	for d, want := range map[time.Duration]string{
+		-time.Second: "0s", 5 * time.Second: "5s", 125 * time.Second: "2m5s", 3*time.Hour + 59*time.Minute: "3h59m", 50 * time.Hour: "2d2h",
+	} {
+		if got := formatAge(d); got != want {
+			t.Errorf("%s: %s, want %s", d, got, want)
+		}
+	}
+}
+
+func TestTaskStatusUsesLatestRuns(t *testing.T) {
+	now := time.Date(2026, 5, 28, 12, 0, 0, 0, time.UTC)
+	summary := func(id string, ago time.Duration, dry, good bool, policy string) ledger.Summary {
+		return ledger.Summary{ID: id, DryRun: dry, Started: now.Add(-ago), Finished: now.Add(-ago + time.Minute), Outcome: "done",
+			Targets: []ledger.TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: policy, Good: good}}}
+	}
+	runs := []ledger.Summary{
+		summary("5", time.Hour, false, false, "night"), summary("4", 2*time.Hour, true, true, "night"),
+		summary("3", 3*time.Hour, false, true, "other"), summary("2", 26*time.Hour, false, true, "night"), summary("1", 50*time.Hour, false, true, "night"),
+	}
+	got := newTaskStatus(runs, "ORDERS", "night", "receivers", now)
+	if got.Last.Run != "5" || got.LastGood.Run != "4" || got.LastApply.Run != "2" || got.LastApply.Age != "1d2h" {
+		t.Errorf("last %+v, good %+v, applied %+v", got.Last, got.LastGood, got.LastApply)
+	}
+	if got := newTaskStatus(runs, "PAY", "night", "receivers", now); got.Last != nil || got.LastGood != nil {
+		t.Errorf("PAY: %+v", got)
+	}
+}
+
+// Only the runs missed since the last one that took place are reported.
+func TestMissedRuns(t *testing.T) {
+	now := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+	l, err := ledger.Open(t.Context(), filepath.Join(t.TempDir(), "ledger"), ledger.Options{Clock: func() time.Time { return now }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	scheduled := func(key string) ledger.Firing {
+		now = now.Add(time.Hour)
+		return ledger.Firing{Target: "ORDERS", Task: "night/receivers", Policy: "night", Key: key, By: "a test", For: time.Minute}
+	}
+	missed := func(key string) error { return l.Missed(t.Context(), scheduled(key), "nothing was running") }
+	if err := missed("2026-05-25T02:00"); err != nil {
+		t.Fatal(err)
+	}
+	lease, err := l.Claim(t.Context(), scheduled("2026-05-26T02:00"))
+	if err = errors.Join(err, lease.Release(t.Context(), "done"), missed("2026-05-27T02:00"), missed("2026-05-28T02:00")); err != nil {
+		t.Fatal(err)
+	}
+	got, err := missedRuns(t.Context(), l, "ORDERS", "night/receivers")
+	want := []MissedRun{{"2026-05-28T02:00", "nothing was running"}, {"2026-05-27T02:00", "nothing was running"}}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("missed %v, %v; want %v", got, err, want)
+	}
+}

@@ -1,0 +1,117 @@
+package service
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/store/cmdstore"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// The kinds of store.
+const (
+	directoryKind = "directory"
+	saveFileKind  = "savf" // IBM i save files, downloaded to a directory
+	commandKind   = "command"
+	externalKind  = "external"
+)
+
+// storeSchemas returns the schema of a store block by kind. The attributes kind,
+// path and same_filesystem are common to all kinds and not included.
+func storeSchemas() map[string]schema.Schema {
+	compress := schema.Field{Name: "compress", Kind: schema.Bool, Doc: "Compress copies with zstd."}
+	compressByDefault := compress
+	compressByDefault.Default = true
+	rate := schema.Field{Name: "rate", Kind: schema.Size, Doc: "Maximum bytes per second read from the log (default unlimited)."}
+	localRate := rate
+	localRate.Doc = "Maximum bytes per second read from the log (default 100MiB for a log on this machine)."
+	library := schema.Field{Name: "library", Kind: schema.String, Doc: "IBM i: library that holds a save file while it is downloaded."}
+	requiredLibrary := library
+	requiredLibrary.Required, requiredLibrary.Doc = true, "Library of the save files; queue managers may share it."
+	return map[string]schema.Schema{
+		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{compressByDefault, localRate, library}},
+		saveFileKind:  {Doc: "A save file for each receiver, downloaded to a directory.", Fields: []schema.Field{requiredLibrary, compress, localRate}},
+		externalKind:  {Doc: "The site saves segments itself; mqhk waits for proof that a segment is saved."},
+		commandKind: {Doc: "The site's commands archive, verify and restore segments.", Fields: []schema.Field{
+			{Name: "archive", Kind: schema.Strings, Required: true, Doc: "Program and arguments that store a segment read from standard input."},
+			{Name: "verify", Kind: schema.Strings, Required: true, Doc: "Command that verifies that the archive has a copy."},
+			{Name: "restore", Kind: schema.Strings, Required: true, Doc: "Command that writes a segment to standard output."},
+			{Name: "env", Kind: schema.Strings, Doc: "Names of the environment variables passed to the commands."},
+			{Name: "timeout", Kind: schema.Duration, Default: cmdstore.DefaultTimeout, Min: int64(time.Second), Max: int64(7 * 24 * time.Hour), Doc: "Timeout of a command."},
+			rate, library,
+		}},
+	}
+}
+
+// storeInfos returns the properties of the stores that platform commands depend on.
+func storeInfos(config *policies.Configuration) (map[string]connect.Store, error) {
+	infos := make(map[string]connect.Store)
+	for _, block := range config.Stores {
+		settings, err := storeSettings(block)
+		if err != nil {
+			return nil, invalid(err)
+		}
+		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), Disk: block.SameFilesystem}
+	}
+	return infos, nil
+}
+
+// newStores returns the configured stores by name. It does not create or open any
+// files. With noRateLimit they read the log at full speed and normal priority.
+func newStores(config *policies.Configuration, noRateLimit bool) (map[string]store.Store, error) {
+	stores := make(map[string]store.Store)
+	for _, block := range config.Stores {
+		s, err := newStore(block, noRateLimit)
+		if err != nil {
+			return nil, invalid(err)
+		}
+		stores[block.Name] = s
+	}
+	return stores, nil
+}
+
+func newStore(block policies.Store, noRateLimit bool) (store.Store, error) {
+	settings, err := storeSettings(block)
+	if err != nil {
+		return nil, err
+	}
+	rate := settings.Int("rate")
+	if noRateLimit {
+		rate = 0
+	}
+	switch block.Kind {
+	case externalKind:
+		return store.NewExternal(block.Name), nil
+	case commandKind:
+		return cmdstore.New(cmdstore.Config{
+			Name: block.Name, Path: block.Path, Rate: rate, Env: settings.Strings("env"), Timeout: settings.Duration("timeout"),
+			Archive: settings.Strings("archive"), Verify: settings.Strings("verify"), Restore: settings.Strings("restore"),
+		})
+	case directoryKind, saveFileKind:
+		form := store.Plain
+		if block.Kind == saveFileKind {
+			form = store.SaveFile
+		}
+		return dirstore.New(dirstore.Config{
+			Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Form: form,
+			Compress: settings.Bool("compress"), Rate: rate, FullSpeed: noRateLimit,
+		})
+	default:
+		return nil, fmt.Errorf("store %s: unknown kind %q", block.Name, block.Kind)
+	}
+}
+
+func storeSettings(block policies.Store) (schema.Value, error) {
+	return policies.DecodeConfig(block.Settings, storeSchemas()[block.Kind])
+}
+
+// checkStore finds errors that the schema cannot, such as an invalid command.
+func checkStore(block policies.Store) error {
+	_, err := newStore(block, false)
+	return err
+}

@@ -1,0 +1,220 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect/sim"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Source says where targets come from. The zero value means the configuration.
+type Source struct {
+	Transcript string // path of a transcript
+	Estate     string // directory of a simulated estate
+}
+
+// Selection selects policies and targets.
+type Selection struct {
+	Source
+	Policies    []string // names or files; see SelectPolicies for the default
+	Targets     []string // patterns, as platform/name or name; default all
+	NoRateLimit bool     // ignore the stores' rate limits and priority
+}
+
+// targetSet is a list of targets with their connections.
+type targetSet struct {
+	list        []mq.Target
+	connections map[string]connection // by target name
+}
+
+// Targets returns the targets that match any of the patterns, or all targets.
+func (s *Service) Targets(ctx context.Context, source Source, patterns []string) ([]mq.Target, error) {
+	config, err := s.LoadConfig()
+	if err != nil {
+		return nil, err
+	}
+	targets, err := s.resolveTargets(ctx, config, source, patterns)
+	return targets.list, err
+}
+
+func (s *Service) resolveTargets(ctx context.Context, config *policies.Configuration, source Source, patterns []string) (targetSet, error) {
+	targets := targetSet{connections: make(map[string]connection)}
+	var err error
+	switch {
+	case source.Transcript != "":
+		err = s.addTranscriptTargets(&targets, config, source.Transcript)
+	case source.Estate != "":
+		err = addEstateTargets(ctx, &targets, source.Estate)
+	default:
+		err = s.addConfiguredTargets(&targets, config, patterns)
+	}
+	if err != nil || len(patterns) == 0 {
+		return targets, err
+	}
+	all := targets.list
+	targets.list = nil
+	for _, pattern := range patterns {
+		matched := matchTargets(all, pattern)
+		if len(matched) == 0 {
+			return targets, invalidf("--target %q matches none of %s", pattern, JoinTargets(all))
+		}
+		for _, t := range matched {
+			if !slices.ContainsFunc(targets.list, func(other mq.Target) bool { return other.String() == t.String() }) {
+				targets.list = append(targets.list, t)
+			}
+		}
+	}
+	return targets, nil
+}
+
+// matchTargets returns the targets that match a pattern, which is platform/name or
+// a name alone.
+func matchTargets(targets []mq.Target, pattern string) []mq.Target {
+	if !strings.Contains(pattern, "/") || slices.ContainsFunc(targets, func(t mq.Target) bool { return t.Name == pattern }) {
+		pattern = "*/" + pattern
+	}
+	if _, err := path.Match(pattern, ""); err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(targets), func(t mq.Target) bool { return !t.Matches([]string{pattern}) })
+}
+
+// JoinTargets formats targets as a comma-separated list for messages.
+func JoinTargets(targets []mq.Target) string {
+	if len(targets) == 0 {
+		return "no targets"
+	}
+	var names []string
+	for _, t := range targets {
+		names = append(names, t.String())
+	}
+	return strings.Join(names, ", ")
+}
+
+// addTranscriptTargets adds the targets of a transcript. Properties that the
+// transcript omits are taken from the configured target of the same name.
+func (s *Service) addTranscriptTargets(targets *targetSet, config *policies.Configuration, file string) error {
+	recorded, err := s.openTranscript(file)
+	if err != nil {
+		return invalid(err)
+	}
+	for _, warning := range recorded.Warnings() {
+		s.Log.Warn("transcript", "warning", warning)
+	}
+	if targets.list = recorded.Targets(); len(targets.list) == 0 {
+		return invalidf("transcript %s names no queue manager: it has no line >>> QMGR NAME PLATFORM", file)
+	}
+	for i := range targets.list {
+		t := &targets.list[i]
+		targets.connections[t.Name] = replayConnection(*t, recorded)
+		if configured, ok := config.Target(t.Name); ok && configured.Platform == t.Platform {
+			t.Library = cmp.Or(t.Library, configured.Library)
+			t.Zone = cmp.Or(t.Zone, configured.Zone)
+			t.Backup = cmp.Or(t.Backup, configured.Backup)
+		}
+	}
+	return nil
+}
+
+func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err error) {
+	if targets.list, err = sim.Targets(ctx, dir); err != nil {
+		return classifyEstateError(err)
+	}
+	if len(targets.list) == 0 {
+		return invalidf("the estate in %s has no queue manager: mqhk sim init adds one", dir)
+	}
+	estates := sim.NewEstates() // shared, so that the estate is opened once
+	for _, t := range targets.list {
+		if targets.connections[t.Name], err = estateConnection(estates, t, dir, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addConfiguredTargets adds all configured targets. It sets up connections only for
+// those that the patterns select, so a broken one does not affect the others.
+func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string) error {
+	estates := sim.NewEstates()
+	for _, t := range config.Targets {
+		if t.Connection == nil {
+			continue // a group whose members have their own connections
+		}
+		targets.list = append(targets.list, t.Target)
+		selects := func(pattern string) bool { return len(matchTargets([]mq.Target{t.Target}, pattern)) > 0 }
+		if len(patterns) > 0 && !slices.ContainsFunc(patterns, selects) {
+			continue
+		}
+		conn, err := s.newConnection(t.Target, t.Connection, estates)
+		if err != nil {
+			return invalid(err)
+		}
+		targets.connections[t.Name] = conn
+	}
+	if len(targets.list) == 0 {
+		return invalidf("there are no targets: name a transcript with --transcript or a simulated estate with --estate, or write a configuration (docs/policies.md)")
+	}
+	return nil
+}
+
+// single returns the only target, which was selected by pattern.
+func (t targetSet) single(pattern string) (mq.Target, error) {
+	if len(t.list) != 1 {
+		return mq.Target{}, invalidf("%q must match one target, but matches %s", pattern, JoinTargets(t.list))
+	}
+	return t.list[0], nil
+}
+
+func (t targetSet) isTranscript(target mq.Target) bool {
+	return t.connections[target.Name].isTranscript
+}
+func (t targetSet) isSimulated(target mq.Target) bool {
+	return t.connections[target.Name].estateDir != ""
+}
+
+// dialers returns the dialers by target name.
+func (t targetSet) dialers() map[string]connect.Dialer {
+	dialers := make(map[string]connect.Dialer, len(t.connections))
+	for name, conn := range t.connections {
+		dialers[name] = conn.dialer
+	}
+	return dialers
+}
+
+// withAgentState returns a copy of t whose connections route queries about stores,
+// holds, notes and history to state. A transcript that has its own responses to
+// them keeps those, and local holds and notes are added.
+func (t targetSet) withAgentState(state mq.Asker) targetSet {
+	t.connections = maps.Clone(t.connections)
+	for name, conn := range t.connections {
+		if conn.hasAgentState {
+			conn.dialer = connect.Beside(conn.dialer, state)
+		} else {
+			conn.dialer = connect.Hosted(conn.dialer, state)
+		}
+		t.connections[name] = conn
+	}
+	return t
+}
+
+// now returns the time on a target: the simulated time in an estate, and otherwise
+// the time on this machine.
+func (t targetSet) now(ctx context.Context, target mq.Target) (time.Time, error) {
+	if !t.isSimulated(target) {
+		return time.Now(), nil
+	}
+	now, err := sim.Now(ctx, t.connections[target.Name].estateDir, target.Name)
+	if err != nil {
+		return time.Time{}, classifyEstateError(err)
+	}
+	return now, nil
+}

@@ -1,0 +1,40 @@
+// Package builtin lists the plugins that are compiled into mqhk.
+package builtin
+
+import (
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/plugins/archive"
+	"github.com/mqhk/mqhk/plugins/cfbackup"
+	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/plugins/smdsexpand"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Plugins returns the built-in plugins, which report the given version. By default
+// each may perform the actions that it plans, and no others.
+//
+// They run as child processes like any other plugin: mqhk starts its own executable.
+func Plugins(version string) service.Builtins {
+	return service.Builtins{
+		journal.Name: {
+			Plugin: journal.Plugin{Version: version},
+			// CHGJRN attaches a new receiver, and RCDMQMIMG records media images in it.
+			Allow: append(policies.Commands("CHGJRN", "RCDMQMIMG"), policies.Actions(policies.AllowArchive, policies.AllowDelete)...),
+		},
+		archive.Name: {
+			Plugin: archive.Plugin{Version: version},
+			Allow: append(policies.Commands("RCDMQIMG"),
+				policies.Actions(policies.AllowArchive, policies.AllowMarkArchived, policies.AllowDelete)...),
+		},
+		cfbackup.Name: {
+			Plugin: cfbackup.Plugin{Version: version},
+			// ARCHIVE LOG is used only by tasks that make a recovery set.
+			Allow: policies.Commands("BACKUP CFSTRUCT", "ARCHIVE LOG"),
+		},
+		smdsexpand.Name: {
+			Plugin: smdsexpand.Plugin{Version: version},
+			// To change DSBUFS and DSEXPAND, if the task's settings ask for it.
+			Allow: policies.Commands("ALTER SMDS"),
+		},
+	}
+}

@@ -1,0 +1,168 @@
+// Package cli implements the mqhk command line: flags, output and exit codes. The
+// operations themselves are in package service.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/cli/demo"
+	"github.com/mqhk/mqhk/internal/cli/plugin"
+	"github.com/mqhk/mqhk/internal/cli/sim"
+)
+
+// Execute runs one command line and returns the exit code.
+func Execute(build cliutil.Build, args []string, stdout, stderr io.Writer) int {
+	keepInherited()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	// SIGPIPE, from a reader such as head, would kill the process during a run and
+	// leave its plugins behind. Once it is handled, the write fails instead.
+	sigpipe := make(chan os.Signal, 1)
+	signal.Notify(sigpipe, syscall.SIGPIPE)
+	defer signal.Stop(sigpipe)
+	done := make(chan struct{})
+	defer close(done)
+	a := newApp(build, stdout, stderr)
+	go a.exitAfterGrace(ctx, stop, done)
+	err := a.execute(ctx, args)
+	if ctx.Err() != nil && !a.StopsBySignal() {
+		err = cliutil.Exit(cliutil.ExitInterrupted, errors.New("interrupted"))
+	}
+	return a.finish(err)
+}
+
+// app is the state of one command line.
+type app struct {
+	*cliutil.App
+	logLevel  string // --log-level
+	logFormat string // --log-format
+
+	noAnswer bool // help was printed by a command whose exit code 0 means yes
+}
+
+func newApp(build cliutil.Build, stdout, stderr io.Writer) *app {
+	return &app{App: cliutil.NewApp(build, stdout, stderr)}
+}
+
+func (a *app) execute(ctx context.Context, args []string) error {
+	root := a.root() //nolint:contextcheck // commands get their context from ExecuteContext
+	root.SetArgs(args)
+	root.SetOut(a.Stdout)
+	root.SetErr(a.Stderr)
+	return root.ExecuteContext(ctx)
+}
+
+// executeNested runs another command line in this process and returns its exit code.
+func (a *app) executeNested(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	nested := newApp(a.Build, stdout, stderr)
+	return nested.finish(nested.execute(ctx, args))
+}
+
+// finish reports the error of a command, if any, and returns the exit code.
+func (a *app) finish(err error) int {
+	switch {
+	case err != nil:
+		return a.ReportError(err)
+	case a.noAnswer:
+		return cliutil.ExitUsage
+	}
+	return 0
+}
+
+// exitAfterGrace ends the process if the command does not return after a signal, for
+// example because it is blocked reading a pipe. A second signal ends it at once.
+func (a *app) exitAfterGrace(ctx context.Context, stop func(), done <-chan struct{}) {
+	select {
+	case <-done:
+		return
+	case <-ctx.Done():
+	}
+	stop()
+	select {
+	case <-done:
+	case <-time.After(a.Grace()):
+		os.Exit(cliutil.ExitInterrupted)
+	}
+}
+
+// root builds the command tree.
+func (a *app) root() *cobra.Command {
+	root := &cobra.Command{
+		Use:           "mqhk",
+		Version:       cliutil.Version(a.Release),
+		Short:         "Nightly housekeeping of IBM MQ that never removes what a recovery still needs",
+		SilenceUsage:  true,
+		SilenceErrors: true,
+		Args:          cobra.NoArgs,
+		PersistentPreRunE: func(*cobra.Command, []string) error {
+			return a.setUpLog()
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	flags := root.PersistentFlags()
+	flags.StringVar(&a.ConfigPath, "config", "", "`DIR` with policies, targets and stores (default ./mqhk.d, then the user's configuration directory)")
+	flags.StringVar(&a.StateDir, "state", "", "`DIR` of what is known of earlier runs (default the user's own state directory)")
+	flags.StringVar(&a.Format, "format", "text", "`FORMAT` of results: text or json; of plans and runs also markdown or script")
+	flags.StringVar(&a.logLevel, "log-level", "info", "least `LEVEL` of log records: debug, info, warn or error")
+	flags.StringVar(&a.logFormat, "log-format", "tint", "`FORM` of log records: tint for people, json for machines")
+	_ = root.RegisterFlagCompletionFunc("format", formats) // the flag is there
+	root.AddCommand(demo.NewCommand(a.App, a.executeNested), a.planCommand(), a.runCommand(), a.agentCommand(), a.statusCommand(), a.historyCommand(), a.archiveCommand(),
+		a.holdCommand(), a.noteCommand(), a.eligibleCommand(), a.nextCommand(), a.targetCommand(), a.collectorCommand(),
+		a.policyCommand(), plugin.NewCommand(a.App), a.sizeCommand(), sim.NewCommand(a.App), plugin.NewServeCommand(a.App), a.versionCommand())
+	return root
+}
+
+// reported annotates the commands that print reports of plans and runs: they
+// alone know markdown and script.
+const reported = "reported"
+
+// formats offers the formats that a command knows.
+func formats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	known := []string{"text", "json"}
+	if _, ok := cmd.Annotations[reported]; ok {
+		known = append(known, "markdown", "script")
+	}
+	return known, cobra.ShellCompDirectiveNoFileComp
+}
+
+// setUpLog makes the logger that the flags ask for. Log records go to
+// standard error; results never do.
+func (a *app) setUpLog() error {
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(a.logLevel)); err != nil {
+		return cliutil.Usagef("--log-level %q is none of debug, info, warn, error", a.logLevel)
+	}
+	switch a.logFormat {
+	case "tint":
+		a.Log = slog.New(newTextLog(a.Stderr, level, cliutil.UseColor(a.Stderr)))
+	case "json":
+		a.Log = slog.New(slog.NewJSONHandler(a.Stderr, &slog.HandlerOptions{Level: level}))
+	default:
+		return cliutil.Usagef("--log-format %q is none of tint, json", a.logFormat)
+	}
+	return nil
+}
+
+func (a *app) versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "version",
+		Short: "Print the version",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			v := map[string]string{"version": cliutil.Version(a.Release), "go": runtime.Version(), "platform": runtime.GOOS + "/" + runtime.GOARCH}
+			return a.PrintResult(v, func() string { return fmt.Sprintf("mqhk %s %s %s\n", v["version"], v["go"], v["platform"]) })
+		},
+	}
+}

@@ -1,0 +1,138 @@
+// Package cliutil holds what the mqhk commands share: global flags, output, exit
+// codes and signal handling.
+package cliutil
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/agent/service"
+)
+
+// App is the state of one command line.
+type App struct {
+	Build
+	Stdout, Stderr io.Writer
+	Log            *slog.Logger
+
+	ConfigPath string // --config
+	StateDir   string // --state
+	Format     string // --format
+
+	extraGrace    atomic.Int64 // nanoseconds
+	stopsBySignal atomic.Bool
+}
+
+// NewApp returns an App that discards log records.
+func NewApp(build Build, stdout, stderr io.Writer) *App {
+	return &App{Build: build, Stdout: stdout, Stderr: stderr, Log: slog.New(slog.DiscardHandler)}
+}
+
+// Service returns the service for the current values of the global flags.
+func (a *App) Service() *service.Service {
+	return &service.Service{
+		ConfigPath: a.ConfigPath, StateDir: a.StateDir, Builtins: a.Builtins, Log: a.Log,
+		Hooks: service.Hooks{
+			InvalidConfig:    func(err error) { a.ReportError(err) },
+			TranscriptLoaded: tuneGCForTranscript,
+			BeforeApply:      func() { a.ExtendGrace(agent.DefaultStop) },
+		},
+	}
+}
+
+// Group returns a command that only has subcommands. On its own it prints its help.
+func Group(use, short string) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+}
+
+// ExtendGrace gives the command more time to finish after a signal.
+func (a *App) ExtendGrace(extra time.Duration) { a.extraGrace.Store(int64(extra)) }
+
+// Grace returns how long the process may live after a signal. The minimum allows
+// for plugins, which are killed within two seconds.
+func (a *App) Grace() time.Duration { return 4*time.Second + time.Duration(a.extraGrace.Load()) }
+
+// SetStopsBySignal declares that a signal is the normal way to stop the command, so
+// that it keeps its own exit code instead of [ExitInterrupted].
+func (a *App) SetStopsBySignal() { a.stopsBySignal.Store(true) }
+
+// StopsBySignal reports whether SetStopsBySignal was called.
+func (a *App) StopsBySignal() bool { return a.stopsBySignal.Load() }
+
+// UseColor reports whether w is a terminal and neither NO_COLOR nor TERM=dumb is set.
+func UseColor(w io.Writer) bool {
+	file, ok := w.(*os.File)
+	return ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(file.Fd()))
+}
+
+// width returns the maximum width of a report, or 0 for the default.
+func (a *App) width() int {
+	if file, ok := a.Stdout.(*os.File); ok {
+		if columns, _, err := term.GetSize(int(file.Fd())); err == nil {
+			return min(columns, 160)
+		}
+	}
+	return 0
+}
+
+// ReportFormat parses --format.
+func (a *App) ReportFormat() (report.Format, error) {
+	format, err := report.ParseFormat(a.Format)
+	if err != nil {
+		return format, Usage(err)
+	}
+	return format, nil
+}
+
+// Print writes text to standard output. It escapes control characters, because the
+// text may contain names from files and targets.
+func (a *App) Print(text string) error {
+	if _, err := io.WriteString(a.Stdout, report.Harmless(text)); err != nil {
+		return Failed(fmt.Errorf("writing the result: %w", err))
+	}
+	return nil
+}
+
+// PrintResult writes value as JSON or prints text(), depending on --format.
+func (a *App) PrintResult(value any, text func() string) error {
+	format, err := a.ReportFormat()
+	if err != nil {
+		return err
+	}
+	switch format {
+	case report.Text:
+		return a.Print(text())
+	case report.JSON:
+		encoder := json.NewEncoder(a.Stdout)
+		encoder.SetIndent("", "  ")
+		encoder.SetEscapeHTML(false)
+		if err := encoder.Encode(value); err != nil {
+			return Failed(fmt.Errorf("writing the result: %w", err))
+		}
+		return nil
+	default:
+		return Usagef("--format %s is for plans only", format)
+	}
+}
+
+// WriteReport writes the report of a plan or run to standard output.
+func (a *App) WriteReport(result record.Record, format report.Format, verbose bool) error {
+	setGCPercent(defaultGCPercent) // the plugins have exited and freed their memory
+	options := report.Options{Format: format, Verbose: verbose, Colour: UseColor(a.Stdout), Width: a.width()}
+	if err := report.Write(a.Stdout, result, options); err != nil {
+		return Failed(fmt.Errorf("writing the report: %w", err))
+	}
+	return nil
+}

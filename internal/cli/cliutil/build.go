@@ -1,0 +1,34 @@
+package cliutil
+
+import (
+	"runtime/debug"
+
+	"github.com/mqhk/mqhk/agent/service"
+)
+
+// Build describes the program: its version and the plugins compiled into it.
+type Build struct {
+	Release  string // version of a release build, such as 1.2.3; otherwise empty
+	Builtins service.Builtins
+}
+
+// Version returns release if it is set, or else the module version, or else "devel".
+func Version(release string) string {
+	if release != "" {
+		return release
+	}
+	if v := ModuleVersion(); v != "" && v != "(devel)" {
+		return v
+	}
+	return "devel"
+}
+
+// ModuleVersion returns the version that the Go toolchain recorded. It is empty or
+// "(devel)" if there is none.
+func ModuleVersion() string {
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	return info.Main.Version
+}

@@ -1,0 +1,298 @@
+package demo
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	simcli "github.com/mqhk/mqhk/internal/cli/sim"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/cfbackup"
+	"github.com/mqhk/mqhk/plugins/smdsexpand"
+)
+
+//go:embed demo.hcl
+var overviewConfiguration string
+
+// overviewQueue is the queue of the overview's workload that is never empty.
+const overviewQueue = "ARCHIVE"
+
+// overview is the default demo: the agent runs every plugin on schedule, then
+// each system fails and is recovered.
+func (s *stage) overview(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{s.createSystems, s.runAgent, s.recoverSystems} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// createSystems creates the simulated systems, their workloads and the configuration.
+func (s *stage) createSystems(ctx context.Context) error {
+	err := s.Print(`mqhk demo: log housekeeping on three simulated IBM MQ systems
+
+  ORDERS    IBM i   queue manager with journal receivers
+  PAYMENTS  Linux   queue manager with a linear log
+  QSG1      z/OS    queue-sharing group: applications on QM01 and QM02, backups on QMBK
+
+The logs are real files. If mqhk deletes one that is needed, recovery fails.
+`)
+	if err != nil {
+		return err
+	}
+	// No step depends on the simulated systems surviving a power failure, and their
+	// 10,000 syncs would take most of the time. The ledger and the stores do sync.
+	for _, args := range [][]string{
+		s.sim("init", demoManager, "--zone", demoZone, "--start", at(0, 6), "--threshold", "512KiB", "--no-sync"),
+		s.cl("CRTLIB LIB(MQVAULT)"),
+		s.sim("init", demoLinux, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
+		s.initGroup("--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"),
+		s.sim("mqsc", "QM01", "ALTER CFSTRUCT("+demoStructure+") DSEXPAND(NO)"), // for smdsexpand to correct
+	} {
+		if _, err := s.quietly(ctx, args...); err != nil {
+			return err
+		}
+	}
+	profile, err := workload.Named("deep")
+	if err != nil {
+		return err
+	}
+	profile.Messages = workload.Messages{Persistent: 1200, NonPersistent: 100}
+	profile.Queues[0].Keep = 500
+	profile.Long = workload.Long{} // the walkthrough shows open units of work
+	err = s.updateEstate(ctx, func(e *sim.Estate) error {
+		for i, name := range []string{demoManager, demoLinux} {
+			if err := e.SetWorkload(name, profile, s.seed+uint64(i)); err != nil {
+				return err
+			}
+		}
+		return startGroupWorkload(e, s.seed)
+	})
+	if err != nil {
+		return err
+	}
+	return s.folder.write(overviewConfiguration, demoConfig, "demo.hcl")
+}
+
+// runAgent runs the agent on the simulated clock and prints a line for each run.
+func (s *stage) runAgent(ctx context.Context) error {
+	if err := s.part(fmt.Sprintf("The agent runs its schedule for %d nights of simulated time", s.nights)); err != nil {
+		return err
+	}
+	zone, err := time.LoadLocation(demoZone)
+	if err != nil {
+		return err
+	}
+	until, err := simcli.ParseLocalTime(at(s.nights, 10), zone)
+	if err != nil {
+		return err
+	}
+	if err := s.Print(runLine("Time", "Target", "Plugin", "Result")); err != nil {
+		return err
+	}
+	quiet := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
+	quiet.ConfigPath, quiet.StateDir = s.folder.path(demoConfig), s.folder.path(demoState)
+	run := simcli.AgentSimulation{App: quiet, Estate: s.folder.path(demoEstate), Until: until, OnRun: s.printRun}
+	for day := range s.nights {
+		backup, err := simcli.ParseLocalTime(at(day, 23), zone)
+		if err != nil {
+			return err
+		}
+		run.Jobs = append(run.Jobs, simcli.SiteJob{At: backup, Run: func(ctx context.Context) error {
+			if _, err := s.quietly(ctx, s.known("note", "pageset-backup", demoGroup)...); err != nil {
+				return err
+			}
+			return s.Print(runLine(backup.Format(runTime), demoGroup, "-", "a site job backs up the page sets (mqhk note pageset-backup)"))
+		}})
+	}
+	return run.Run(ctx)
+}
+
+const runTime = "Mon 15:04"
+
+func runLine(when, target, plugin, result string) string {
+	return fmt.Sprintf("  %-9s  %-8s  %-10s  %s\n", when, target, plugin, result)
+}
+
+// printRun prints the result of a run and saves its report.
+func (s *stage) printRun(f agent.Firing, record record.Record) error {
+	name := f.At.Format("2006-01-02-1504-") + f.Task.Policy.Tasks[0].Name + ".txt"
+	var full strings.Builder
+	if err := report.Write(&full, record, report.Options{Format: report.Text}); err != nil {
+		return err
+	}
+	if err := s.folder.write(full.String(), demoReports, name); err != nil {
+		return err
+	}
+	if err := CheckRun(record); err != nil {
+		return fmt.Errorf("%w; see %s", err, s.folder.path(demoReports, name))
+	}
+	t := record.Targets[0]
+	return s.Print(runLine(f.At.Format(runTime), t.Name, t.Plugin, describeRun(record)))
+}
+
+// CheckRun returns an error unless a run on one target completed all its actions
+// without a critical finding, or was the mandatory first dry run.
+func CheckRun(record record.Record) error {
+	if len(record.Targets) != 1 {
+		return fmt.Errorf("the run covered %d targets instead of one", len(record.Targets))
+	}
+	t := record.Targets[0]
+	if t.Error != "" {
+		return fmt.Errorf("%s: %s", t.Name, t.Error)
+	}
+	if hasFinding(t, finding.FirstRun) {
+		return nil
+	}
+	for _, f := range t.Findings {
+		// Random traffic can fill a data set between two runs.
+		if f.Severity == finding.Critical && f.Code != finding.DataSetFull {
+			return fmt.Errorf("%s: %s: %s", t.Name, f.Code, f.Text)
+		}
+	}
+	for _, a := range t.Actions {
+		if a.Outcome != string(plugins.Done) {
+			return fmt.Errorf("%s: %s %s: %s: %s", t.Name, a.Kind, a.Object, a.Outcome, a.Evidence)
+		}
+	}
+	return nil
+}
+
+func hasFinding(t record.Target, code finding.Code) bool {
+	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == code })
+}
+
+// describeRun summarizes a run that passed [CheckRun] in one line.
+func describeRun(record record.Record) string {
+	t := record.Targets[0]
+	if hasFinding(t, finding.FirstRun) {
+		return "dry run: the first run on a target changes nothing"
+	}
+	switch t.Plugin {
+	case cfbackup.Name:
+		return describeBackups(t)
+	case smdsexpand.Name:
+		return describeDataSets(t)
+	}
+	did := agent.DeedsOf(record)
+	noun := mq.Platform(t.Platform).Piece()
+	kept := t.Totals.Segments
+	if t.ReadBack != nil {
+		kept = t.ReadBack.Segments
+	}
+	switch {
+	case did.Deleted == 0:
+		return "nothing is eligible for deletion yet"
+	case mq.Platform(t.Platform) == mq.ZOS:
+		return fmt.Sprintf("deleted %s (%s) that no recovery needs", counted(did.Deleted, "archive log"), mebibytes(did.Freed))
+	case did.Saved == did.Deleted:
+		return fmt.Sprintf("saved and deleted %s (%s); kept %d", counted(did.Deleted, noun), mebibytes(did.Freed), kept)
+	default:
+		return fmt.Sprintf("deleted %s (%s); kept %d", counted(did.Deleted, noun), mebibytes(did.Freed), kept)
+	}
+}
+
+func mebibytes(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
+
+// drill is a failure of one system and the steps that recover from it.
+type drill struct {
+	target, failure string
+	fault           []string // arguments of mqhk sim fault, after the target
+	steps           []drillStep
+}
+
+// drillStep is a command line and its description.
+type drillStep struct {
+	text  string
+	args  []string
+	fails string // the message ID with which it must fail; empty: it must succeed
+}
+
+func (s *stage) drills() []drill {
+	recreate := []string{"rcrmqobj", "-m", demoLinux, "-t", "qlocal", overviewQueue}
+	rcrmqmobj := "RCRMQMOBJ OBJ(" + overviewQueue + ") OBJTYPE(*LCLQ) MQMNAME(" + demoManager + ")"
+	return []drill{
+		{demoManager, "(IBM i): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
+			{text: "RCRMQMOBJ re-creates it from the receivers that were kept", args: s.cl(rcrmqmobj)},
+		}},
+		{demoLinux, "(Linux): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
+			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.control(recreate...), fails: "AMQ6767"},
+			{text: "mqhk archive restore brings them back", args: s.known("archive", "restore", demoLinux, "--for", "media")},
+			{text: "rcrmqobj re-creates the queue", args: s.control(recreate...)},
+		}},
+		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", []string{"fail-structure", demoStructure}, []drillStep{
+			{text: "RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members", args: s.sim("mqsc", demoBackupMember, recoverStructure)},
+		}},
+	}
+}
+
+// recoverSystems causes a failure on each system, recovers, and compares the messages.
+func (s *stage) recoverSystems(ctx context.Context) error {
+	if err := s.part("Each system fails and is recovered"); err != nil {
+		return err
+	}
+	for i, d := range s.drills() {
+		if err := s.Print(strings.Repeat("\n", min(i, 1)) + "  " + d.target + " " + d.failure + "\n"); err != nil {
+			return err
+		}
+		if err := s.runDrill(ctx, d); err != nil {
+			return fmt.Errorf("recovering %s: %w", d.target, err)
+		}
+	}
+	return nil
+}
+
+func (s *stage) runDrill(ctx context.Context, d drill) error {
+	before, err := s.holdings(ctx, d.target)
+	if err != nil {
+		return err
+	}
+	if _, err := s.quietly(ctx, s.sim(append([]string{"fault", d.target}, d.fault...)...)...); err != nil {
+		return err
+	}
+	for _, step := range d.steps {
+		_, err := s.quietly(ctx, step.args...)
+		switch {
+		case step.fails != "" && err == nil:
+			return fmt.Errorf("%s succeeded; expected %s", commandLine(step.args), step.fails)
+		case err != nil && (step.fails == "" || !strings.Contains(err.Error(), step.fails)):
+			return err
+		}
+		if err := s.Print("    " + step.text + "\n"); err != nil {
+			return err
+		}
+	}
+	if err := s.verify(ctx, d.target, before, "the recovery"); err != nil {
+		return err
+	}
+	return s.Print(fmt.Sprintf("    Verified: all %s persistent messages are back, with the same order and content\n", humanize.Comma(before.count())))
+}
+
+// overviewFarewell says where to look next.
+func (s *stage) overviewFarewell() error {
+	return s.Print(fmt.Sprintf(`
+All recoveries were verified. The demo took %s.
+
+  Policy        %s
+  Full reports  %s
+  Run history   %s
+  Step by step  mqhk demo --verbose
+`, s.elapsed(), s.folder.path(demoConfig, "demo.hcl"), s.folder.path(demoReports), commandLine([]string{"history", "--state", s.folder.path(demoState)})))
+}
+
+func (s *stage) elapsed() string {
+	return counted(int(time.Since(s.began).Round(time.Second).Seconds()), "second")
+}

@@ -1,0 +1,158 @@
+package demo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/workload"
+	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// The queue-sharing group of the demo.
+const (
+	demoGroup        = "QSG1"
+	demoBackupMember = "QMBK"
+	demoStructure    = simzos.DefaultStructure
+	demoGroupProfile = "documents"
+	recoverStructure = "RECOVER CFSTRUCT(" + demoStructure + ")"
+)
+
+// initGroup returns the command line that creates the group.
+func (s *stage) initGroup(flags ...string) []string {
+	return append(s.sim("init", demoGroup, "--platform", "zos", "--members", "QM01,QM02", "--backup-member", demoBackupMember), flags...)
+}
+
+// readGroup reads the messages on the shared queues of the demo's workload.
+func (h *holdings) readGroup(group *simzos.Group, name string) error {
+	profile, err := workload.Named(demoGroupProfile)
+	if err != nil {
+		return err
+	}
+	for _, q := range profile.Queues {
+		found, err := group.Connect(name).Browse(q.Name)
+		if err != nil {
+			return fmt.Errorf("reading the messages of %s: %w", q.Name, err)
+		}
+		h.queues[q.Name] = nil
+		for _, m := range found {
+			h.add(q.Name, m)
+		}
+	}
+	return nil
+}
+
+// startGroupWorkload starts a workload of large messages whose backlog grows by
+// 2 MB on the first day and levels off at about 10 MB.
+func startGroupWorkload(e *sim.Estate, seed uint64) error {
+	profile, err := workload.Named(demoGroupProfile)
+	if err != nil {
+		return err
+	}
+	profile.Messages.Persistent = 100
+	profile.Queues[0].Share, profile.Queues[1].Share = 3, 1
+	profile.Queues[1].Stays = workload.Span(120 * time.Hour)
+	profile.Sizes.Max, profile.Unit.Max = 90_000, 1
+	return e.SetWorkload(demoGroup, profile, seed)
+}
+
+// describeBackups summarizes a run of cfbackup.
+func describeBackups(t record.Target) string {
+	var structures, members []string
+	for _, a := range t.Actions {
+		if strings.HasPrefix(a.Command, "BACKUP CFSTRUCT") {
+			structures, members = append(structures, a.Object), append(members, a.QueueManager)
+		}
+	}
+	if len(structures) == 0 {
+		return "no backup was taken; see the report"
+	}
+	slices.Sort(structures)
+	return fmt.Sprintf("backed up structures %s on %s", strings.Join(structures, " and "), strings.Join(slices.Compact(members), " and "))
+}
+
+// describeDataSets summarizes a run of smdsexpand: the fullest data set, or the
+// fullest of those that the run changed.
+func describeDataSets(t record.Target) string {
+	text, most := "no shared message data sets", -1
+	changed := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(plugins.KindCommand) })
+	for _, o := range t.Objects {
+		used, err := strconv.Atoi(o.Facts["used_percent"])
+		i := slices.IndexFunc(t.Actions, func(a record.Action) bool {
+			return a.Kind == string(plugins.KindCommand) && a.Object == o.Name+"/"+o.Owner
+		})
+		if err != nil || used <= most || changed && i < 0 {
+			continue
+		}
+		most, text = used, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, used)
+		if extents, _ := strconv.Atoi(o.Facts["extents"]); extents > 1 {
+			text += fmt.Sprintf(" and has grown to %d extents", extents)
+		}
+		if changed {
+			command := t.Actions[i].Command
+			text += "; set " + command[strings.LastIndex(command, " ")+1:]
+		}
+	}
+	if hasFinding(t, finding.DataSetFull) {
+		text += "; alert: an SMDS was full"
+	}
+	return text
+}
+
+// zosWalkthrough backs up the structures of a group and recovers one.
+func (s *stage) zosWalkthrough(ctx context.Context) error {
+	if err := s.part("A queue-sharing group on z/OS: structure backup and recovery"); err != nil {
+		return err
+	}
+	if _, err := s.do(ctx, 0, firstLine, s.initGroup("--configure", "--config", s.folder.path(demoGroupConfig))...); err != nil {
+		return err
+	}
+	for _, step := range []struct {
+		args   []string
+		status int
+		show   excerpt
+		note   string
+	}{
+		{s.sim("workload", demoGroup, demoGroupProfile, "--seed", fmt.Sprint(s.seed)), 0, short, ""},
+		{s.sim("advance", "3h"), 0, firstLine, ""},
+		{s.zos("note", "pageset-backup", demoGroup), 0, silent, ""},
+		{s.zos("run", "--policy", "conservative"), cliutil.ExitCritical, silent, "The dry run reports a critical finding: the structures have never been backed up."},
+		{s.zos("run", "--policy", "conservative", "--apply"), 0, silent, "The structures were backed up on the dedicated member."},
+		{s.sim("mqsc", "QM01", "DISPLAY CFSTATUS("+demoStructure+") TYPE(BACKUP)"), 0, unabridged, ""},
+		{s.sim("advance", "1h"), 0, firstLine, ""},
+	} {
+		_, err := s.do(ctx, step.status, step.show, step.args...)
+		if err == nil && step.note != "" {
+			err = s.say("%s", step.note)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	before, err := s.holdings(ctx, demoGroup)
+	if err != nil {
+		return err
+	}
+	for _, args := range [][]string{s.sim("fault", demoGroup, "fail-structure", demoStructure), s.sim("mqsc", demoBackupMember, recoverStructure)} {
+		if _, err := s.do(ctx, 0, short, args...); err != nil {
+			return err
+		}
+	}
+	return s.compare(ctx, demoGroup, before, "the failure", "RECOVER")
+}
+
+// zos returns a command line with the walkthrough's configuration of the group.
+func (s *stage) zos(args ...string) []string {
+	return slices.Concat(args, []string{"--config", s.folder.path(demoGroupConfig), "--state", s.folder.path(demoState)})
+}
+
+// unabridged shows all of a command's output.
+func unabridged(text string) string { return text }

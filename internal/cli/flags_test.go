@@ -1,0 +1,29 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+)
+
+// A shell offers the formats that a command knows, and no others.
+func TestFormats(t *testing.T) {
+	root := newTestApp().root()
+	for words, want := range map[string]int{"plan": 4, "run": 4, "history": 4, "status": 2, "history verify": 2, "hold list": 2} {
+		cmd, problem := command(root, words)
+		if problem != "" {
+			t.Fatal(words, problem)
+		}
+		if offered, _ := formats(cmd, nil, ""); len(offered) != want {
+			t.Errorf("%s: %v", words, offered)
+		}
+	}
+}
+
+func TestStatusRejectsInvalidLimits(t *testing.T) {
+	for _, flags := range []watching{{maxAge: "soon", failOn: "never"}, {maxAge: "0s", failOn: "never"}, {failOn: "info"}} {
+		if _, err := flags.limits(); cliutil.ExitCode(err) != cliutil.ExitUsage {
+			t.Errorf("%+v: %v", flags, err)
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/agent"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/schedule"
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+)
+
+// AgentSimulation runs the agent on the clock of a simulated estate. The estate
+// advances between runs, so days of schedule pass in seconds.
+type AgentSimulation struct {
+	App    *cliutil.App // provides the configuration and the state directory
+	Estate string       // directory
+	Until  time.Time
+	Jobs   []SiteJob // in order of time
+	// OnRun is called after each run. An error ends the simulation.
+	OnRun func(agent.Firing, record.Record) error
+
+	now time.Time // the estate's clock catches up with it before a run or job
+}
+
+// SiteJob is something that the site does outside mqhk at a given time.
+type SiteJob struct {
+	At  time.Time
+	Run func(context.Context) error
+}
+
+// errSimulationEnded stops the agent at the end of the simulated period.
+var errSimulationEnded = errors.New("the simulated period has ended")
+
+// Run runs the configured policies until s.Until, and
+// leaves the estate at that time. It returns the first error of a run or job.
+func (s *AgentSimulation) Run(ctx context.Context) error {
+	if err := s.catchUp(ctx); err != nil {
+		return err
+	}
+	serving, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	err := s.App.Service().WithAgent(ctx, service.Selection{}, func(daemon *agent.Agent) error {
+		fire := daemon.Run
+		daemon.Run = func(ctx context.Context, f agent.Firing) (record.Record, error) {
+			record, err := s.fire(ctx, f, fire)
+			if err != nil {
+				stop(fmt.Errorf("task %s at %s: %w", f.Task.Name(), f.Key, err))
+			}
+			return record, err
+		}
+		daemon.Clock = schedule.Clock{
+			Simulated: true,
+			Now:       func() time.Time { return s.now },
+			After: func(d time.Duration) <-chan time.Time {
+				if serving.Err() != nil {
+					return nil // no timeout for stopping: the current run ends first
+				}
+				if err := s.sleep(serving, d); err != nil {
+					stop(err)
+				}
+				elapsed := make(chan time.Time, 1)
+				elapsed <- s.now
+				return elapsed
+			},
+		}
+		return daemon.Serve(serving)
+	})
+	if err != nil {
+		return err
+	}
+	if err := context.Cause(serving); !errors.Is(err, errSimulationEnded) {
+		return err
+	}
+	return s.catchUp(ctx)
+}
+
+// fire performs one run at the current time.
+func (s *AgentSimulation) fire(ctx context.Context, f agent.Firing, run agent.Runner) (record.Record, error) {
+	if err := s.catchUp(ctx); err != nil {
+		return record.Record{}, err
+	}
+	record, err := run(ctx, f)
+	if err != nil {
+		return record, err
+	}
+	return record, s.OnRun(f, record)
+}
+
+// sleep advances the clock by d and runs the site's jobs that become due.
+func (s *AgentSimulation) sleep(ctx context.Context, d time.Duration) error {
+	wake := s.now.Add(d)
+	for len(s.Jobs) > 0 && !s.Jobs[0].At.After(wake) {
+		job := s.Jobs[0]
+		s.Jobs, s.now = s.Jobs[1:], job.At
+		if err := s.catchUp(ctx); err != nil {
+			return err
+		}
+		if err := job.Run(ctx); err != nil {
+			return err
+		}
+	}
+	if wake.After(s.Until) {
+		s.now = s.Until
+		return errSimulationEnded
+	}
+	if wake.After(s.now) {
+		s.now = wake
+	}
+	return nil
+}
+
+// catchUp sets both clocks to the later of the two. The estate's is ahead after
+// a run, because commands and backups take simulated time.
+func (s *AgentSimulation) catchUp(ctx context.Context) error {
+	return Update(ctx, s.App, s.Estate, func(e *sim.Estate) error {
+		_, err := e.Advance(ctx, max(s.now.Sub(e.Now()), 0), nil)
+		s.now = e.Now()
+		return err
+	})
+}
