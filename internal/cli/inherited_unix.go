@@ -1,6 +1,19 @@
-//go:build unix && !linux
+//go:build unix
 
 package cli
 
-// keepInherited keeps what this process inherited from those that it starts.
-func keepInherited() { keepEach() }
+import "syscall"
+
+const (
+	// firstInherited is the first descriptor behind standard error.
+	firstInherited = 3
+	// mostInherited bounds the look at one descriptor after the other.
+	mostInherited = 4096
+)
+
+// keepEach marks one descriptor after the other; most of them are not open.
+func keepEach() {
+	for fd := firstInherited; fd < mostInherited; fd++ {
+		syscall.CloseOnExec(fd)
+	}
+}

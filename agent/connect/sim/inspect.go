@@ -3,15 +3,11 @@ package sim
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 )
-
 
 // Targets returns the targets of the estate in dir.
 func Targets(ctx context.Context, dir string) ([]mq.Target, error) {

@@ -8,6 +8,8 @@ import (
 	"text/tabwriter"
 	"time"
 
+	simzos "github.com/mqhk/mqhk/core/sim/zos"
+
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/core/sim"
@@ -132,5 +134,36 @@ func pointText(p sim.Point) string {
 		return p.Time.Format(time.DateTime)
 	default:
 		return p.Receiver + ", entry of " + p.Time.Format(time.DateTime)
+	}
+}
+
+// zosText prints the members, structures and data sets for sim status.
+func zosText(w io.Writer, status *simzos.Status) {
+	queues := func(q simzos.QueueStatus, kind string) string {
+		return humanize.Count(q.Queues, kind+" queue") + " with " + humanize.Count(q.Messages, "message")
+	}
+	for _, m := range status.Members {
+		fmt.Fprintf(w, "member %s\t%s, %.1f MiB logged, %s", m.Name, m.State, float64(m.LogBytes)/(1<<20), humanize.Count(m.Archives, "archive log"))
+		if m.Queues > 0 {
+			fmt.Fprintf(w, ", %s", queues(m.QueueStatus, "private"))
+		}
+		if m.UnitsOfWork > 0 {
+			fmt.Fprintf(w, ", open units of work: %d (oldest %s)", m.UnitsOfWork, m.OldestUnit.Format(statusTime))
+		}
+		fmt.Fprintln(w)
+	}
+	for _, s := range status.Structures {
+		backup := "no backup"
+		if s.BackupMember != "" {
+			backup = fmt.Sprintf("backed up %s on %s", s.BackupTime.Format(statusTime), s.BackupMember)
+		}
+		fmt.Fprintf(w, "structure %s\t%s, %d%% full, %s, %s\n", s.Name, s.State, s.PercentUsed, queues(s.QueueStatus, "shared"), backup)
+		for _, d := range s.DataSets {
+			fmt.Fprintf(w, "\t%s: %d%% of %.1f MiB used, %s", d.Name, d.PercentUsed, float64(d.Bytes)/(1<<20), humanize.Count(d.Extents, "extent"))
+			if d.Failed {
+				fmt.Fprint(w, ", FAILED")
+			}
+			fmt.Fprintln(w)
+		}
 	}
 }
