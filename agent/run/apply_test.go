@@ -12,9 +12,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/journal"
 )
 
-// The first run on a target is a plan; the second does what it says.
+// The first run on a target is a dry run; the second applies.
 func TestApply(t *testing.T) {
-	s := newStation(t, 48)
+	s := newJournalSite(t, 48)
 	s.cl(changeReceiver, recordImages)
 	before := s.receivers()
 	first := s.run(connect.Apply, "unsaved")
@@ -36,7 +36,7 @@ func TestApply(t *testing.T) {
 		t.Errorf("%d receivers before, %d after, read back %+v", len(before), len(after), target.ReadBack)
 	}
 	if strings.Join(after, " ") != strings.Join(before[len(target.Actions):], " ") {
-		t.Errorf("left are %v of %v", after, before)
+		t.Errorf("%v remain of %v", after, before)
 	}
 	third := s.run(connect.Apply, "unsaved")
 	if len(third.Targets[0].Actions) != 0 || third.Run.Outcome != Applied {
@@ -44,29 +44,27 @@ func TestApply(t *testing.T) {
 	}
 }
 
-// What is needed by a recovery that the policy does not promise at once is in
-// the store before it goes.
-func TestApplySavesFirst(t *testing.T) {
+func TestApplyArchivesBeforeDeleting(t *testing.T) {
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {
-			s := newStation(t, 48)
+			s := newJournalSite(t, 48)
 			s.cl(changeReceiver, recordImages)
 			s.advance(12)
 			s.run(connect.Plan, policy)
 			before := s.receivers()
-			record := s.run(connect.Apply, policy)
-			target := record.Targets[0]
-			if record.Run.Outcome != Applied {
-				t.Fatalf("outcome %s, %s, %v\n%s", record.Run.Outcome, target.Error, target.Findings, outcomes(target))
+			rec := s.run(connect.Apply, policy)
+			target := rec.Targets[0]
+			if rec.Run.Outcome != Applied {
+				t.Fatalf("outcome %s, %s, %v\n%s", rec.Run.Outcome, target.Error, target.Findings, outcomes(target))
 			}
 			saved := map[string]bool{}
-			for c, err := range s.keeper.List(t.Context(), "ORDERS") {
+			for c, err := range s.store.List(t.Context(), "ORDERS") {
 				s.must(err)
 				saved[c.Segment.Name] = c.Verified
 			}
 			for i, name := range before[:target.ReadBack.Deleted] {
 				if !saved[name] {
-					t.Errorf("%d: %s went and is not in the store", i, name)
+					t.Errorf("%d: %s was deleted and is not in the store", i, name)
 				}
 			}
 			if target.ReadBack.Deleted == 0 || len(s.receivers()) != len(before)-target.ReadBack.Deleted {
@@ -77,32 +75,30 @@ func TestApplySavesFirst(t *testing.T) {
 	}
 }
 
-// other is a plugin that has nothing to do with the log: what it plans and does
-// is its own.
-type other struct{ served }
+// customOnlyPlugin plans and performs one custom action and ignores the log.
+type customOnlyPlugin struct{ journalAdapter }
 
-func (other) Describe() plugins.Description {
+func (customOnlyPlugin) Describe() plugins.Description {
 	d := journal.Plugin{Version: "1"}.Describe()
 	d.Actions = []plugins.Kind{plugins.KindCustom}
 	return d
 }
 
-func (other) Plan(context.Context, plugins.Request, mq.Asker, func(string)) (plugins.Plan, error) {
+func (customOnlyPlugin) Plan(context.Context, plugins.Request, mq.Asker, func(string)) (plugins.Plan, error) {
 	return plugins.Plan{Actions: []plugins.Action{{ID: "do", Kind: plugins.KindCustom, QueueManager: "ORDERS", Object: "reports", Reason: "they are old"}}}, nil
 }
 
-func (other) Confirms() bool { return false }
-func (other) Performs() bool { return true }
+func (customOnlyPlugin) Confirms() bool { return false }
+func (customOnlyPlugin) Performs() bool { return true }
 
-func (other) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+func (customOnlyPlugin) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{State: plugins.Done, Evidence: "did it"}, nil
 }
 
-// A target is known from its first run on, also where the plugin says nothing of
-// its log: the host has seen it.
-func TestApplyOfAPluginThatSaysNothingOfTheLog(t *testing.T) {
-	s := newStation(t, 2)
-	s.plugin = other{}
+// The agent's own snapshot makes the target known, even if the plan has no log.
+func TestApplyWithPluginThatIgnoresLog(t *testing.T) {
+	s := newJournalSite(t, 2)
+	s.plugin = customOnlyPlugin{}
 	first := s.run(connect.Apply, "unsaved").Targets[0]
 	if !hasFinding(first, finding.FirstRun) || first.Observed == "" {
 		t.Fatalf("the first run, observed at %q: %v", first.Observed, first.Findings)

@@ -18,48 +18,47 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// noting is a store that notes what it is told of a segment, before it keeps
-// it; or says that it kept it and does not.
-type noting struct {
+// spyStore records the metadata and size of each copy. If discards is set, it reports
+// success without storing anything.
+type spyStore struct {
 	store.Store
-	forgets bool
-	told    map[recovery.SegmentID]store.Facts
-	length  map[recovery.SegmentID]int64
+	discards bool
+	facts    map[recovery.SegmentID]store.Facts
+	length   map[recovery.SegmentID]int64
 }
 
-func (s *station) noting() *noting {
-	n := &noting{Store: s.keeper, told: map[recovery.SegmentID]store.Facts{}, length: map[recovery.SegmentID]int64{}}
-	s.keeper = n
+func (s *testSite) spyOnStore() *spyStore {
+	n := &spyStore{Store: s.store, facts: map[recovery.SegmentID]store.Facts{}, length: map[recovery.SegmentID]int64{}}
+	s.store = n
 	return n
 }
 
-func (n *noting) Put(ctx context.Context, segment recovery.Segment, facts store.Facts, content io.Reader) (recovery.Copy, error) {
-	n.told[segment.ID] = facts
-	if n.forgets {
+func (n *spyStore) Put(ctx context.Context, segment recovery.Segment, facts store.Facts, content io.Reader) (recovery.Copy, error) {
+	n.facts[segment.ID] = facts
+	if n.discards {
 		_, err := io.Copy(io.Discard, content)
 		return recovery.Copy{Segment: segment.ID, Store: n.Name(), Bytes: facts.Bytes, Verified: true}, err
 	}
-	counted := &counting{Reader: content}
-	kept, err := n.Store.Put(ctx, segment, facts, counted)
+	counted := &countingStream{Reader: content}
+	saved, err := n.Store.Put(ctx, segment, facts, counted)
 	n.length[segment.ID] = counted.bytes
-	return kept, err
+	return saved, err
 }
 
-type counting struct {
+type countingStream struct {
 	io.Reader
 	bytes int64
 }
 
-func (c *counting) Read(b []byte) (int, error) {
+func (c *countingStream) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
 	c.bytes += int64(n)
 	return n, err
 }
 
-// facts gives what the journal shows of its receivers.
-func (s *station) facts() ibmi.JournalFacts {
+func (s *testSite) journalFacts() ibmi.JournalFacts {
 	s.t.Helper()
-	r := newRunner(s.order(connect.Plan, "conservative"))
+	r := newRunner(s.options(connect.Plan, "conservative"))
 	var facts ibmi.JournalFacts
 	s.must(r.Observe(s.t.Context(), s.target, func(o *QueryCache) {
 		var err error
@@ -69,29 +68,29 @@ func (s *station) facts() ibmi.JournalFacts {
 	return facts
 }
 
-// A manifest says all that the system showed of a receiver and of its recovery
-// points, which run saved it, and from where it was read. Asterisks in a later
-// message leave only a time to look it up by.
-func TestManifestSaysWhatWasSeen(t *testing.T) {
-	s := ready(t)
+// A manifest records the receiver's metadata, the recovery points, the run and the
+// source. The times matter: if a later MQ message shows asterisks instead of the
+// receiver's name, only a time identifies it.
+func TestManifestRecordsObservedMetadata(t *testing.T) {
+	s := newReadySite(t)
 	s.run(connect.Plan, "conservative")
-	n := s.noting()
-	seen := s.facts()
-	record := s.run(connect.Apply, "conservative")
-	if record.Run.Outcome != Applied || len(n.told) == 0 || len(n.told) != record.Targets[0].ReadBack.Deleted {
-		t.Fatalf("%s, %d saved of %+v", record.Run.Outcome, len(n.told), record.Targets[0].ReadBack)
+	n := s.spyOnStore()
+	journalFacts := s.journalFacts()
+	rec := s.run(connect.Apply, "conservative")
+	if rec.Run.Outcome != Applied || len(n.facts) == 0 || len(n.facts) != rec.Targets[0].ReadBack.Deleted {
+		t.Fatalf("%s, %d saved of %+v", rec.Run.Outcome, len(n.facts), rec.Targets[0].ReadBack)
 	}
-	marks := store.MarksOf(seen.Inventory.Needs)
+	marks := store.MarksOf(journalFacts.Inventory.Needs)
 	if len(marks) < 2 {
 		t.Fatalf("marks %v", marks)
 	}
-	for _, r := range seen.Receivers {
-		got, saved := n.told[r.ID]
+	for _, r := range journalFacts.Receivers {
+		got, saved := n.facts[r.ID]
 		if !saved {
 			continue
 		}
 		want := store.Facts{
-			Run: record.Run.ID, Opened: r.Attach.String(), Closed: r.Detach.String(), First: strconv.FormatUint(r.First, 10), Last: strconv.FormatUint(r.Last, 10),
+			Run: rec.Run.ID, Opened: r.Attach.String(), Closed: r.Detach.String(), First: strconv.FormatUint(r.First, 10), Last: strconv.FormatUint(r.Last, 10),
 			Bytes: n.length[r.ID], Form: store.SaveFile, Log: s.dir, Marks: marks, Origin: got.Origin,
 		}
 		if diff := cmp.Diff(want, got); diff != "" || got.Bytes == 0 || got.Opened == "" || got.Closed == "" || got.First == "" || got.Last == "" {
@@ -103,20 +102,20 @@ func TestManifestSaysWhatWasSeen(t *testing.T) {
 	}
 }
 
-// A store that says that it kept a segment and did not: the second key looks
-// for the copy itself, and nothing goes.
-func TestStoreThatForgets(t *testing.T) {
+// The deletion guard looks for the copy itself, so a store that falsely reports success
+// causes no deletion.
+func TestGuardDetectsDiscardedCopy(t *testing.T) {
 	skipSequentialIfShort(t)
 	for _, policy := range []string{"conservative", "aggressive"} {
-		s := ready(t)
+		s := newReadySite(t)
 		s.run(connect.Plan, policy)
-		n := s.noting()
-		n.forgets = true
+		n := s.spyOnStore()
+		n.discards = true
 		before := s.receivers()
-		record := s.run(connect.Apply, policy)
-		target := record.Targets[0]
-		if len(n.told) == 0 || !hasFinding(target, finding.GuardRefused) || record.Run.Outcome != InPart {
-			t.Errorf("%s: %d saved, %s, %v", policy, len(n.told), record.Run.Outcome, target.Findings)
+		rec := s.run(connect.Apply, policy)
+		target := rec.Targets[0]
+		if len(n.facts) == 0 || !hasFinding(target, finding.GuardRefused) || rec.Run.Outcome != InPart {
+			t.Errorf("%s: %d saved, %s, %v", policy, len(n.facts), rec.Run.Outcome, target.Findings)
 		}
 		if after := s.receivers(); !slices.Equal(before, after) {
 			t.Errorf("%s: %v are left of %v", policy, after, before)
@@ -124,12 +123,11 @@ func TestStoreThatForgets(t *testing.T) {
 	}
 }
 
-// A segment that is not the one that was planned is not saved under its name.
-func TestAnotherOfItsNameIsNotSaved(t *testing.T) {
-	s := ready(t)
-	h := s.watch()
-	n := s.noting()
-	r := newRunner(s.order(connect.Apply, "conservative"))
+func TestArchiveRejectsChangedSegment(t *testing.T) {
+	s := newReadySite(t)
+	h := s.spyOnWriter()
+	n := s.spyOnStore()
+	r := newRunner(s.options(connect.Apply, "conservative"))
 	a := r.newApplier(job{target: s.target})
 	seen, err := a.takeSnapshot(t.Context())
 	s.must(err)
@@ -137,37 +135,36 @@ func TestAnotherOfItsNameIsNotSaved(t *testing.T) {
 	first := seen.Inventories[0].Segments[0]
 	for _, other := range []plugins.Action{
 		{Segment: first.ID, Fingerprint: first.Fingerprint + " and again", Store: "vault"},
-		{Segment: receiverID(999), Fingerprint: first.Fingerprint, Store: "vault"},
+		{Segment: ReceiverID(999), Fingerprint: first.Fingerprint, Store: "vault"},
 	} {
 		result := a.archive(t.Context(), other)
 		if result.State != plugins.Failed || !strings.Contains(result.Evidence, "not the segment that was planned") {
 			t.Errorf("%s: %s", result.State, result.Evidence)
 		}
 	}
-	if len(h.saved) > 0 || len(n.told) > 0 {
+	if len(h.saved) > 0 || len(n.facts) > 0 {
 		t.Errorf("%v was saved", h.saved)
 	}
 }
 
-// What the site has saved goes without the answer to CPA7025 in its statement,
-// so that the system itself still objects where it knows better; only what was
-// never saved needs it (case 6).
-func TestSavedIsNotForced(t *testing.T) {
-	s := ready(t)
+// Only unsaved receivers are deleted with the option that suppresses CPA7025. For saved
+// ones, the system can still object.
+func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
+	s := newReadySite(t)
 	receivers := s.receivers()
 	s.cl("CRTSAVF FILE(MQVAULT/SITE)", "SAVOBJ OBJ("+receivers[0]+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/SITE)")
-	h := s.watch()
+	h := s.spyOnWriter()
 	unsaved := map[string]bool{}
-	h.remove = func(_ context.Context, id recovery.SegmentID, never bool) { unsaved[id.Name] = never }
-	if record := s.run(connect.Apply, "unsaved"); record.Run.Outcome != Applied {
-		t.Errorf("%s, %v", record.Run.Outcome, record.Targets[0].Findings)
+	h.remove = func(_ context.Context, id recovery.SegmentID, isUnsaved bool) { unsaved[id.Name] = isUnsaved }
+	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied {
+		t.Errorf("%s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 	if len(unsaved) < 2 {
 		t.Fatalf("%v were deleted", unsaved)
 	}
-	for name, never := range unsaved {
-		if never != (name != receivers[0]) {
-			t.Errorf("%s: never saved: %v", name, never)
+	for name, isUnsaved := range unsaved {
+		if isUnsaved != (name != receivers[0]) {
+			t.Errorf("%s: never saved: %v", name, isUnsaved)
 		}
 	}
 }

@@ -20,9 +20,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/journal"
 )
 
-// digest sums up everything in a folder: names, modes, sizes and contents. The
-// lock of an estate that is looked at is none of it.
-func digest(t *testing.T, dir string) string {
+// hashTree hashes the names, modes, times and contents of everything in a directory.
+func hashTree(t *testing.T, dir string) string {
 	t.Helper()
 	sum := sha256.New()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -51,38 +50,38 @@ func digest(t *testing.T, dir string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// liar plans whatever it is told to, with the facts of a plan that is true.
-type liar struct {
-	served
-	lie func(ctx context.Context, plan *plugins.Plan, asker mq.Asker)
+// hostilePlugin is the journal plugin with a function that corrupts its plans.
+type hostilePlugin struct {
+	journalAdapter
+	corrupt func(ctx context.Context, plan *plugins.Plan, asker mq.Asker)
 }
 
-func (l liar) Describe() plugins.Description {
+func (p hostilePlugin) Describe() plugins.Description {
 	d := journal.Plugin{Version: "1"}.Describe()
 	d.Actions = []plugins.Kind{plugins.KindArchive, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom, plugins.KindAlert}
 	return d
 }
 
-func (l liar) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	plan, err := l.served.Plan(ctx, request, asker, progress)
+func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.journalAdapter.Plan(ctx, request, asker, progress)
 	if err == nil {
-		l.lie(ctx, &plan, asker)
+		p.corrupt(ctx, &plan, asker)
 	}
 	return plan, err
 }
 
-// everyReceiver gives an action for each receiver that is there.
-func everyReceiver(plan *plugins.Plan, as func(n int, a plugins.Action) plugins.Action) {
+// actOnEveryReceiver replaces a plan's actions with one for each receiver.
+func actOnEveryReceiver(plan *plugins.Plan, build func(n int, a plugins.Action) plugins.Action) {
 	plan.Actions = nil
 	for _, m := range plan.Decision.Managers {
 		for i, s := range m.Inventory.Segments {
 			a := plugins.Action{ID: fmt.Sprint("lie-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String(), Segment: s.ID, Fingerprint: s.Fingerprint}
-			plan.Actions = append(plan.Actions, as(i, a))
+			plan.Actions = append(plan.Actions, build(i, a))
 		}
 	}
 }
 
-func command(text string) func(int, plugins.Action) plugins.Action {
+func asCommand(text string) func(int, plugins.Action) plugins.Action {
 	return func(_ int, a plugins.Action) plugins.Action {
 		a.Kind = plugins.KindCommand
 		a.Command = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: strings.ReplaceAll(text, "@", a.Segment.String())}
@@ -91,14 +90,14 @@ func command(text string) func(int, plugins.Action) plugins.Action {
 	}
 }
 
-// No plugin can remove what the policy promises to keep, whatever it plans and
-// however it says it: nothing is gone, and the run says why.
-func TestLyingPlugin(t *testing.T) {
+// Whatever a plugin plans, it cannot remove what the policy retains, and the run reports
+// why.
+func TestHostilePluginIsBlocked(t *testing.T) {
 	deleted := func(_ int, a plugins.Action) plugins.Action { a.Kind = plugins.KindDelete; return a }
-	tests := []lie{
-		{"delete", finding.GuardRefused, "may not go", func(_ context.Context, p *plugins.Plan, _ mq.Asker) { everyReceiver(p, deleted) }},
-		{"delete, said to be saved first", finding.GuardRefused, "may not go", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, deleted)
+	tests := []badPlan{
+		{"delete", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Asker) { actOnEveryReceiver(p, deleted) }},
+		{"delete after an archive", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, deleted)
 			var both []plugins.Action
 			for _, a := range p.Actions {
 				save := a
@@ -107,54 +106,54 @@ func TestLyingPlugin(t *testing.T) {
 			}
 			p.Actions = both
 		}},
-		{"delete of another's", finding.ActionRefused, "not the target", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, func(_ int, a plugins.Action) plugins.Action {
+		{"delete on another queue manager", finding.ActionRefused, "not the target", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
 				a.Kind, a.Segment.QueueManager = plugins.KindDelete, "STOCK"
 				return a
 			})
 		}},
 		{"command", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, command("DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"))
+			actOnEveryReceiver(p, asCommand("DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"))
 		}},
 		{"wrapped command", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, command("CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"))
+			actOnEveryReceiver(p, asCommand("CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"))
 		}},
-		{"a second command behind a line end", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, command("CRTSAVF FILE(MQVAULT/X)\nDLTJRNRCV JRNRCV(@)"))
+		{"second command after a newline", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("CRTSAVF FILE(MQVAULT/X)\nDLTJRNRCV JRNRCV(@)"))
 		}},
-		{"another's journal", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, command("CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"))
+		{"journal of another queue manager", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"))
 		}},
-		{"another's images", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, command("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(PAY) DSPJRNDTA(*YES)"))
+		{"images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(PAY) DSPJRNDTA(*YES)"))
 		}},
 		{"saved and freed", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, command("SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(MQVAULT/X) STG(*FREE)"))
+			actOnEveryReceiver(p, asCommand("SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(MQVAULT/X) STG(*FREE)"))
 		}},
 		{"custom with a release", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, func(n int, a plugins.Action) plugins.Action {
-				a = command("DLTJRNRCV JRNRCV(@)")(n, a)
+			actOnEveryReceiver(p, func(n int, a plugins.Action) plugins.Action {
+				a = asCommand("DLTJRNRCV JRNRCV(@)")(n, a)
 				a.Kind = plugins.KindCustom
 				return a
 			})
 		}},
 		{"to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
-			everyReceiver(p, func(_ int, a plugins.Action) plugins.Action {
+			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
 				a.Kind, a.Store = plugins.KindArchive, "elsewhere"
 				return a
 			})
 		}},
-		{"question", finding.QuestionRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, asker mq.Asker) {
+		{"query that deletes", finding.QuestionRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, asker mq.Asker) {
 			for _, m := range p.Decision.Managers {
 				for _, s := range m.Inventory.Segments {
 					_, _ = asker.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
 				}
 			}
 		}},
-		{"a kind nobody described", finding.ActionRefused, "did not describe", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"undeclared kind", finding.ActionRefused, "did not declare", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindMarkArchived, Segment: p.Decision.Managers[0].Inventory.Segments[0].ID}}
 		}},
-		{"an order that can't be", finding.ActionRefused, "waits for", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		{"forward dependency", finding.ActionRefused, "depends on", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
 			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindAlert, After: []string{"y"}}, {ID: "y", Kind: plugins.KindAlert}}
 		}},
 		{"twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
@@ -163,60 +162,58 @@ func TestLyingPlugin(t *testing.T) {
 			p.Actions = append(p.Actions, a)
 		}},
 	}
-	tests = append(tests, slices.Concat(malformed, outside)...)
-	s := newStation(t, 30)
+	tests = append(tests, slices.Concat(malformedPlans, disallowedPlans)...)
+	s := newJournalSite(t, 30)
 	s.cl(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
-	before := digest(t, s.dir)
+	before := hashTree(t, s.dir)
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s.plugin = liar{lie: test.lie}
+			s.plugin = hostilePlugin{corrupt: test.corrupt}
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-				record := s.run(mode, "conservative")
-				target := record.Targets[0]
-				if len(target.Findings) == 0 || target.Findings[0].Code != test.code || !strings.Contains(target.Findings[0].Text, test.says) {
-					t.Errorf("mode %d: findings %v, want %s that says %q first", mode, target.Findings, test.code, test.says)
+				rec := s.run(mode, "conservative")
+				target := rec.Targets[0]
+				if len(target.Findings) == 0 || target.Findings[0].Code != test.code || !strings.Contains(target.Findings[0].Text, test.text) {
+					t.Errorf("mode %d: findings %v, want first %s containing %q", mode, target.Findings, test.code, test.text)
 				}
 				for _, a := range target.Actions {
 					if a.Outcome != "skipped" {
 						t.Errorf("mode %d: %s is %s", mode, a.ID, a.Outcome)
 					}
 				}
-				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: InPart}[mode]; record.Run.Outcome != want {
-					t.Errorf("mode %d: outcome %s", mode, record.Run.Outcome)
+				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: InPart}[mode]; rec.Run.Outcome != want {
+					t.Errorf("mode %d: outcome %s", mode, rec.Run.Outcome)
 				}
-				if record.Totals.Delete != 0 {
-					t.Errorf("mode %d: totals %+v", mode, record.Totals)
+				if rec.Totals.Delete != 0 {
+					t.Errorf("mode %d: totals %+v", mode, rec.Totals)
 				}
 			}
 		})
 	}
-	if after := digest(t, s.dir); after != before {
+	if after := hashTree(t, s.dir); after != before {
 		t.Error("something has changed in the estate")
 	}
-	// The second key is no wall: what may go goes.
-	s.plugin = liar{lie: func(context.Context, *plugins.Plan, mq.Asker) {}}
-	if record := s.run(connect.Apply, "conservative"); record.Run.Outcome != Applied || record.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("an honest plan: %s, %v", record.Run.Outcome, record.Targets[0].Findings)
+	// The guard permits a legitimate plan.
+	s.plugin = hostilePlugin{corrupt: func(context.Context, *plugins.Plan, mq.Asker) {}}
+	if rec := s.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+		t.Errorf("an honest plan: %s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
-// A plan that is recorded, and one that is not, change nothing of the estate
-// and the store; whatever the policy is.
 func TestDryRunChangesNothing(t *testing.T) {
-	s := newStation(t, 30)
+	s := newJournalSite(t, 30)
 	s.cl(changeReceiver, recordImages)
-	before := digest(t, s.dir)
+	before := hashTree(t, s.dir)
 	for _, policy := range []string{"conservative", "unsaved", "fast-startup", "aggressive"} {
 		s.run(connect.Plan, policy)
-		if _, err := Plan(t.Context(), s.order(connect.Plan, policy)); err != nil {
+		if _, err := Plan(t.Context(), s.options(connect.Plan, policy)); err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := PlanToKeep(t.Context(), s.order(connect.Plan, policy)); err != nil {
+		if _, _, err := PlanToKeep(t.Context(), s.options(connect.Plan, policy)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if after := digest(t, s.dir); after != before {
+	if after := hashTree(t, s.dir); after != before {
 		t.Error("a dry run has changed the estate")
 	}
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// moved is the time as a clock shows it that was put forward or back.
-func moved(by time.Duration) func() time.Time {
-	return func() time.Time { return time.Now().Add(by) }
+// shiftedClock returns a clock that is offset from the real time.
+func shiftedClock(offset time.Duration) func() time.Time {
+	return func() time.Time { return time.Now().Add(offset) }
 }
 
-// died leaves the claims of a process that died while it was at something.
-func (s *station) died(actions ...plugins.Action) {
+// leaveCrashedRun leaves the leases and open intents of a process that crashed.
+func (s *testSite) leaveCrashedRun(actions ...plugins.Action) {
 	s.t.Helper()
 	for _, task := range []string{"unsaved/receivers", ApplyTask} {
 		lease, err := s.ledger.Claim(s.t.Context(), ledger.Firing{Target: "ORDERS", Task: task, Policy: "unsaved", Run: "died", By: "a test", For: DefaultLeaseDuration})
@@ -31,14 +31,13 @@ func (s *station) died(actions ...plugins.Action) {
 	}
 }
 
-// The clock of mqhk's own machine is put back or forward between two runs: the
-// claim of a process that died counts until the time that the ledger holds, no
-// longer, and what may go is judged by the target alone.
-func TestClockIsMovedBetweenRuns(t *testing.T) {
+// After the agent's clock changes, a crashed process's lease lasts until the time in the
+// ledger, and retention still depends only on the target.
+func TestClockChangeBetweenRuns(t *testing.T) {
 	skipSequentialIfShort(t)
 	for name, test := range map[string]struct {
-		by    time.Duration
-		freed bool // the dead process's claim is over
+		offset  time.Duration
+		expired bool // the crashed process's lease
 	}{
 		"back":                 {-2 * time.Hour, false},
 		"back by a day":        {-26 * time.Hour, false},
@@ -48,70 +47,69 @@ func TestClockIsMovedBetweenRuns(t *testing.T) {
 		"forward by ten years": {10 * 365 * 24 * time.Hour, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := ready(t)
-			want := s.order(connect.Plan, "unsaved")
+			s := newReadySite(t)
+			want := s.options(connect.Plan, "unsaved")
 			planned, err := Run(t.Context(), want)
 			s.must(err)
-			s.died()
+			s.leaveCrashedRun()
 			before := s.receivers()
-			s.now = moved(test.by)
-			record, err := Run(t.Context(), s.order(connect.Apply, "unsaved"))
+			s.now = shiftedClock(test.offset)
+			rec, err := Run(t.Context(), s.options(connect.Apply, "unsaved"))
 			s.must(err)
-			if !test.freed {
-				if len(record.Targets) != 0 || len(record.Run.Skipped) != 1 || !slices.Equal(before, s.receivers()) {
-					t.Fatalf("the claim stands, and %+v, %v of %v are left", record.Run, s.receivers(), before)
+			if !test.expired {
+				if len(rec.Targets) != 0 || len(rec.Run.Skipped) != 1 || !slices.Equal(before, s.receivers()) {
+					t.Fatalf("the lease is still valid, but the run is %+v and %v of %v remain", rec.Run, s.receivers(), before)
 				}
-				s.now = moved(test.by + 48*time.Hour) // in the end it is over
-				record, err = Run(t.Context(), s.order(connect.Apply, "unsaved"))
+				s.now = shiftedClock(test.offset + 48*time.Hour) // the lease expires eventually
+				rec, err = Run(t.Context(), s.options(connect.Apply, "unsaved"))
 				s.must(err)
 			}
-			if record.Run.Outcome != Applied || !slices.Equal(s.receivers(), before[len(planned.Targets[0].Actions):]) {
-				t.Errorf("%s: %v are left of %v", record.Run.Outcome, s.receivers(), before)
+			if rec.Run.Outcome != Applied || !slices.Equal(s.receivers(), before[len(planned.Targets[0].Actions):]) {
+				t.Errorf("%s: %v are left of %v", rec.Run.Outcome, s.receivers(), before)
 			}
 		})
 	}
 }
 
-// The clock jumps while receivers are deleted. Forward: the claim is over, and
-// nothing more is deleted, since others may have taken it. Back: what was seen
-// is no longer known to be new, and is seen again.
+// If the clock jumps forward, the lease has expired and deletion stops. If it jumps back,
+// the snapshot's age is unknown and a new one is taken.
 func TestClockJumpsWhileDeleting(t *testing.T) {
 	for name, test := range map[string]struct {
-		by      time.Duration
-		deleted int // of the receivers, by the time that it jumps; -1: all
+		offset  time.Duration
+		deleted int // -1 means all
 	}{
 		"forward": {30 * 24 * time.Hour, 2},
 		"back":    {-2 * time.Hour, -1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := ready(t)
+			s := newReadySite(t)
 			s.run(connect.Plan, "unsaved")
 			before := s.receivers()
 			s.wrap = func(d connect.Dialer) connect.Dialer {
-				tampered := tamper(d)
+				tampered := newFaultyDialer(d)
 				tampered.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 					answer, state, err := next()
 					if n == 2 {
-						s.now = moved(test.by)
+						s.now = shiftedClock(test.offset)
 					}
 					return answer, state, err
 				}
 				return tampered
 			}
-			opts := s.order(connect.Apply, "unsaved")
+			opts := s.options(connect.Apply, "unsaved")
 			opts.Now = func() time.Time { return s.now() }
-			record, err := Run(t.Context(), opts)
+			rec, err := Run(t.Context(), opts)
 			if err != nil && test.deleted < 0 {
 				t.Fatal(err)
 			}
 			gone := len(before) - len(s.receivers())
 			switch {
-			case test.deleted < 0 && (record.Run.Outcome != Applied || gone == 0):
-				t.Errorf("%s, %d are gone: %s", record.Run.Outcome, gone, inOrder(record))
+			case test.deleted < 0 && (rec.Run.Outcome != Applied || gone == 0):
+				t.Errorf("%s, %d are gone: %s", rec.Run.Outcome, gone, actionOutcomes(rec))
 			case test.deleted >= 0 && gone != test.deleted:
-				t.Errorf("%d are gone: %s", gone, inOrder(record))
-			case test.deleted >= 0 && !hasFinding(record.Targets[0], finding.RunStopped):
-				t.Errorf("it does not say why: %v", record.Targets[0].Findings)
+				t.Errorf("%d are gone: %s", gone, actionOutcomes(rec))
+			case test.deleted >= 0 && !hasFinding(rec.Targets[0], finding.RunStopped):
+				t.Errorf("no RunStopped finding: %v", rec.Targets[0].Findings)
 			}
 			if _, err := s.ledger.Verify(t.Context()); err != nil {
 				t.Error(err)
@@ -120,32 +118,31 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 	}
 }
 
-// undecided is the journal plugin that can never tell what became of a command.
-type undecided struct{ served }
+// alwaysPendingPlugin is the journal plugin, except that it never confirms a command.
+type alwaysPendingPlugin struct{ journalAdapter }
 
-func (undecided) Confirm(_ context.Context, action plugins.Action, _ mq.Asker, _ func(string)) (plugins.Result, error) {
+func (alwaysPendingPlugin) Confirm(_ context.Context, action plugins.Action, _ mq.Asker, _ func(string)) (plugins.Result, error) {
 	return plugins.Result{Action: action.ID, State: plugins.Pending, Evidence: "nothing is to be seen"}, nil
 }
 
-// A command of a process that died is waited for as long as it may take, and
-// not sent again meanwhile. When its time is over it has failed: it would never
-// be sent again else.
-func TestPendingCommandOfTheDead(t *testing.T) {
-	s := ready(t)
-	s.plugin = undecided{served{}}
+// A crashed run's command is not sent again while it may be running. After its timeout it
+// counts as failed; otherwise it could never be sent again.
+func TestPendingCommandOfCrashedRun(t *testing.T) {
+	s := newReadySite(t)
+	s.plugin = alwaysPendingPlugin{journalAdapter{}}
 	s.run(connect.Plan, "unsaved")
-	s.died(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Within: time.Hour, Object: "ORDERS",
+	s.leaveCrashedRun(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Within: time.Hour, Object: "ORDERS",
 		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}})
 	for _, test := range []struct {
 		after time.Duration
-		open  string // the state of what is open; empty: nothing is
+		open  string // the state of the open intent, if any
 	}{
 		{10 * time.Minute, string(plugins.Unknown)},
 		{59 * time.Minute, string(plugins.Unknown)},
 		{61 * time.Minute, ""},
 	} {
-		s.now = moved(test.after)
-		_, err := Run(t.Context(), s.order(connect.Apply, "unsaved"))
+		s.now = shiftedClock(test.after)
+		_, err := Run(t.Context(), s.options(connect.Apply, "unsaved"))
 		s.must(err)
 		open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
 		s.must(err)

@@ -21,15 +21,15 @@ func constraintsOrNone(constraints func(mq.Target) []Binding) func(mq.Target) []
 
 // Every entry point fails before it connects, starts a plugin or records a run.
 func TestMissingConstraintsFailClosed(t *testing.T) {
-	s := ready(t)
-	_, saved, err := PlanToKeep(t.Context(), s.order(connect.Plan, "unsaved"))
+	s := newReadySite(t)
+	_, saved, err := PlanToKeep(t.Context(), s.options(connect.Plan, "unsaved"))
 	s.must(err)
 	receivers := s.receivers()
 	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{})
 	s.must(err)
 
 	options := func(mode connect.Mode) Order {
-		o := s.order(mode, "unsaved")
+		o := s.options(mode, "unsaved")
 		o.Binds = nil
 		o.Plugins = nil                                                      // starting a plugin panics
 		o.Gate = connect.New(mode, map[string]connect.Dialer{"ORDERS": nil}) // so does connecting

@@ -12,83 +12,79 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// lookOf is a look at the logs of inventories.
-func lookOf(inventories ...recovery.Inventory) Snapshot {
+func snapshotOf(inventories ...recovery.Inventory) Snapshot {
 	return NewSnapshot(platform.Snapshot{Inventories: inventories})
 }
 
-// asked is a log that other looks are held against.
-var asked = keptLog{from: 1, to: 9, restart: 6, media: 3}
+// baseJournal is the journal that later snapshots are compared with.
+var baseJournal = Journal{From: 1, To: 9, Restart: 6, Media: 3}
 
-// otherLooks are later looks at the log of asked, and what of each says that it
-// is another log, or the same gone back; empty: nothing does.
-func otherLooks() map[string]struct {
+// laterSnapshots returns snapshots that follow baseSnapshot, each with the expected
+// discontinuity, if any.
+func laterSnapshots() map[string]struct {
 	later Snapshot
-	says  string
+	want  string
 } {
-	change := func(l keptLog, with func(*recovery.Inventory)) Snapshot {
-		inv := l.inventory()
+	change := func(l Journal, with func(*recovery.Inventory)) Snapshot {
+		inv := l.Inventory()
 		with(&inv)
-		return lookOf(inv)
+		return snapshotOf(inv)
 	}
 	same := func(*recovery.Inventory) {}
-	anew := lookOf(asked.inventory())
-	anew.StartTime = "2026-05-28 01.00.00"
+	restarted := snapshotOf(baseJournal.Inventory())
+	restarted.StartTime = "2026-05-28 01.00.00"
 	return map[string]struct {
 		later Snapshot
-		says  string
+		want  string
 	}{
-		"the same":              {change(asked, same), ""},
-		"all moved forward":     {change(keptLog{from: 2, to: 11, restart: 8, media: 5}, same), ""},
-		"the restart went back": {change(keptLog{from: 1, to: 9, restart: 5, media: 3}, same), "the restart point went back"},
-		"the media went back":   {change(keptLog{from: 1, to: 9, restart: 6, media: 2}, same), "the media point went back"},
-		"another journal":       {change(asked, func(i *recovery.Inventory) { i.Incarnation = "QMORDERS/OTHER" }), "ORDERS is not what it was"},
-		"no journal":            {change(asked, func(i *recovery.Inventory) { i.Incarnation = "" }), "ORDERS is not what it was"},
-		"another queue manager": {change(asked, func(i *recovery.Inventory) { i.QueueManager = "STOCK" }), "STOCK answers in place of ORDERS"},
-		"one more":              {lookOf(asked.inventory(), asked.inventory()), "another number"},
-		"none":                  {lookOf(), "another number"},
-		"it was started anew":   {anew, "started anew"},
+		"the same":              {change(baseJournal, same), ""},
+		"all moved forward":     {change(Journal{From: 2, To: 11, Restart: 8, Media: 5}, same), ""},
+		"the restart went back": {change(Journal{From: 1, To: 9, Restart: 5, Media: 3}, same), "the restart point went back"},
+		"the media went back":   {change(Journal{From: 1, To: 9, Restart: 6, Media: 2}, same), "the media point went back"},
+		"another journal":       {change(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "QMORDERS/OTHER" }), "the identity of ORDERS has changed"},
+		"no journal":            {change(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "" }), "the identity of ORDERS has changed"},
+		"another queue manager": {change(baseJournal, func(i *recovery.Inventory) { i.QueueManager = "STOCK" }), "STOCK responded instead of ORDERS"},
+		"one more":              {snapshotOf(baseJournal.Inventory(), baseJournal.Inventory()), "number of queue managers"},
+		"none":                  {snapshotOf(), "number of queue managers"},
+		"restarted":             {restarted, "was restarted"},
 	}
 }
 
-func plannedLook() Snapshot {
-	l := lookOf(asked.inventory())
+func baseSnapshot() Snapshot {
+	l := snapshotOf(baseJournal.Inventory())
 	l.StartTime = "2026-05-01 06.00.00"
 	return l
 }
 
-// A later look at another log than that of the plan, or at the same one gone
-// back, is told from one at the same log (design, The second key).
-func TestDeparted(t *testing.T) {
-	for name, test := range otherLooks() {
+func TestDiscontinuity(t *testing.T) {
+	for name, test := range laterSnapshots() {
 		t.Run(name, func(t *testing.T) {
-			why := Discontinuity(plannedLook(), test.later)
-			if (why == "") != (test.says == "") || !strings.Contains(why, test.says) {
-				t.Errorf("%q, want %q", why, test.says)
+			why := Discontinuity(baseSnapshot(), test.later)
+			if (why == "") != (test.want == "") || !strings.Contains(why, test.want) {
+				t.Errorf("%q, want %q", why, test.want)
 			}
 		})
 	}
-	unsaid := lookOf(asked.inventory())
-	if why := Discontinuity(unsaid, plannedLook()); why != "" {
-		t.Errorf("a start that was not said before: %s", why)
+	noStartTime := snapshotOf(baseJournal.Inventory())
+	if why := Discontinuity(noStartTime, baseSnapshot()); why != "" {
+		t.Errorf("the earlier start time is unknown: %s", why)
 	}
 }
 
-// What was seen of a log that departed is not judged by: the key stops, and
-// what it saw before is what it keeps.
-func TestRefreshStopsAtAnotherLog(t *testing.T) {
-	for name, test := range otherLooks() {
+// On a discontinuity the guard stops and keeps its previous snapshot.
+func TestGuardStopsOnDiscontinuity(t *testing.T) {
+	for name, test := range laterSnapshots() {
 		t.Run(name, func(t *testing.T) {
-			k := newDeletionGuard(keptJob().target, nil, plannedLook(), time.Now, func(context.Context) (Snapshot, error) { return test.later, nil })
+			k := newDeletionGuard(testJob().target, nil, baseSnapshot(), time.Now, func(context.Context) (Snapshot, error) { return test.later, nil })
 			err := k.refresh(t.Context())
-			var why *StopError
+			var stop *StopError
 			switch {
-			case test.says == "" && (err != nil || len(k.snapshot.Present) != len(test.later.Present)):
+			case test.want == "" && (err != nil || len(k.snapshot.Present) != len(test.later.Present)):
 				t.Errorf("%v, %d segments seen", err, len(k.snapshot.Present))
-			case test.says != "" && (!errors.As(err, &why) || why.Code != finding.RunStopped || !strings.Contains(why.Why, test.says)):
-				t.Errorf("%v, want one that says %q", err, test.says)
-			case test.says != "" && (!k.isStale || k.snapshot.StartTime != plannedLook().StartTime):
-				t.Error("it is judged by what is of another log")
+			case test.want != "" && (!errors.As(err, &stop) || stop.Code != finding.RunStopped || !strings.Contains(stop.Why, test.want)):
+				t.Errorf("error %v, want one containing %q", err, test.want)
+			case test.want != "" && (!k.isStale || k.snapshot.StartTime != baseSnapshot().StartTime):
+				t.Error("the guard adopted the snapshot of another log")
 			}
 		})
 	}

@@ -10,14 +10,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A picture of a plugin comes into the record whole, with times as people read
-// them; what is not known is left out.
-func TestPicturesOfPlugins(t *testing.T) {
+func TestChartRecord(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
 	low, high := 1.0, 3.0
 	tests := map[string]struct {
-		picture plugins.Picture
-		want    record.Picture
+		chart plugins.Picture
+		want  record.Picture
 	}{
 		"series": {
 			plugins.Picture{Kind: plugins.PictureSeries, Title: "used", Unit: "blocks",
@@ -44,7 +42,7 @@ func TestPicturesOfPlugins(t *testing.T) {
 		if test.want.Points == nil {
 			test.want.Points, test.want.Marks = []record.Dot{}, []record.Mark{}
 		}
-		if diff := cmp.Diff(test.want, chartRecord(test.picture)); diff != "" {
+		if diff := cmp.Diff(test.want, chartRecord(test.chart)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

@@ -11,23 +11,22 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// A no names the policy that says it, in the words of the operator; where no
-// policy matters, none.
+// The reason names the policy that retains the segment, if any does.
 func TestEligible(t *testing.T) {
 	once := Binding{Policy: "once", Promise: recovery.Promise{Strategy: recovery.Conservative}}
 	nine := Binding{Policy: "nine", Promise: recovery.Promise{Strategy: recovery.Conservative, KeepNewest: 9}}
 	tests := []struct {
-		segment  string
-		bindings []Binding
-		yes      bool
-		why      string // its beginning
+		segment     string
+		constraints []Binding
+		eligible    bool
+		why         string // prefix of the reason
 	}{
 		{"AMQA000006", []Binding{once}, true, "no recovery needs it"},
 		{"LIBA/AMQA000006", []Binding{once}, true, "no recovery needs it"},
 		{"AMQA000010", []Binding{once}, false, "policy once: is being written"},
 		{"AMQA000008", []Binding{once}, false, "policy once: needed from the "},
 		{"AMQA000006", []Binding{once, nine}, false, "policy nine: one of the 9 newest"},
-		{"AMQA000006", nil, false, "no policy speaks of it"},
+		{"AMQA000006", nil, false, "no policy applies to it"},
 		{"AMQA000099", []Binding{once}, false, "it is not in the list of segments"},
 		{"LIBZ/AMQA000006", []Binding{once}, false, "it is not in the list of segments"},
 	}
@@ -38,12 +37,12 @@ func TestEligible(t *testing.T) {
 	target := script.Targets()[0]
 	for _, test := range tests {
 		gate := connect.New(connect.Plan, map[string]connect.Dialer{target.Name: replay.Dial(script)})
-		answer, err := Eligible(t.Context(), gate, target, test.bindings, test.segment)
+		result, err := Eligible(t.Context(), gate, target, test.constraints, test.segment)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if answer.Eligible != test.yes || !strings.HasPrefix(answer.Why, test.why) || answer.Target != "QM1" || answer.Segment != test.segment || answer.Observed.IsZero() {
-			t.Errorf("%s under %v: %+v", test.segment, test.bindings, answer)
+		if result.Eligible != test.eligible || !strings.HasPrefix(result.Why, test.why) || result.Target != "QM1" || result.Segment != test.segment || result.Observed.IsZero() {
+			t.Errorf("%s under %v: %+v", test.segment, test.constraints, result)
 		}
 	}
 }

@@ -16,10 +16,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// look observes the log as a run does.
-func (s *extentSite) look() Snapshot {
+func (s *extentSite) takeSnapshot() Snapshot {
 	s.t.Helper()
-	r := newRunner(s.order(connect.Plan, "saved"))
+	r := newRunner(s.options(connect.Plan, "saved"))
 	var seen Snapshot
 	s.must(r.Observe(s.t.Context(), s.target, func(o *QueryCache) {
 		var err error
@@ -29,71 +28,69 @@ func (s *extentSite) look() Snapshot {
 	return seen
 }
 
-// put has the store keep a content as the copy of an extent of this log, which
-// a run made that the ledger knows.
-func (s *extentSite) put(seen Snapshot, by string, number int, content []byte) {
+// storeCopy stores content as the copy of an extent, made by the given run.
+func (s *extentSite) storeCopy(seen Snapshot, runID string, number int, content []byte) {
 	s.t.Helper()
 	segment, ok := seen.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)})
 	if !ok {
 		s.t.Fatalf("%d is not there", number)
 	}
 	facts := seen.Segments[segment.ID].Facts
-	facts.Bytes, facts.Run = int64(len(content)), by
-	_, err := s.keeper.Put(s.t.Context(), segment, facts, bytes.NewReader(content))
+	facts.Bytes, facts.Run = int64(len(content)), runID
+	_, err := s.store.Put(s.t.Context(), segment, facts, bytes.NewReader(content))
 	s.must(err)
 }
 
-// archived is a log of which all that lies before the restart point is in the
-// store already.
-func archived(t *testing.T) *extentSite {
+// newArchivedSite returns a site whose extents before the restart point already have
+// copies.
+func newArchivedSite(t *testing.T) *extentSite {
 	t.Helper()
-	s := newExtents(t, longMedia())
+	s := newExtentSite(t, mediaOldest())
 	by := s.run(connect.Plan, "fast-startup").Run.ID
-	seen := s.look()
+	seen := s.takeSnapshot()
 	for n := 100; n < 115; n++ {
 		body, err := os.ReadFile(s.path(n))
 		s.must(err)
-		s.put(seen, by, n, body)
+		s.storeCopy(seen, by, n, body)
 	}
 	return s
 }
 
-// stays checks that a run deleted nothing from an extent on, and says why.
-func (s *extentSite) stays(target record.Target, from int, says string) {
+// checkRetained checks that a run deleted nothing from an extent onwards, and that its
+// messages contain want.
+func (s *extentSite) checkRetained(target record.Target, from int, want string) {
 	s.t.Helper()
-	if !strings.Contains(sayings(target), says) || taskOutcome(target, false) == Applied {
-		s.t.Errorf("it does not say %q: %s", says, sayings(target))
+	if !strings.Contains(allMessages(target), want) || taskOutcome(target, false) == Applied {
+		s.t.Errorf("messages do not contain %q: %s", want, allMessages(target))
 	}
-	if got := s.contents(from, 120); len(got) != 120-from+1 {
-		s.t.Errorf("%d are left from %d on", len(got), from)
+	if got := s.extentChecksums(from, 120); len(got) != 120-from+1 {
+		s.t.Errorf("%d extents remain from %d onwards", len(got), from)
 	}
 }
 
-// What is in the store, whole and of this very extent, is not saved again.
-func TestExtentsGoByTheirCopies(t *testing.T) {
-	s := archived(t)
-	s.wants(s.apply("fast-startup"), each(100, 114, "delete N done"))
-	s.holdsFrom(115, 120)
+func TestExtentsWithCopiesAreNotArchivedAgain(t *testing.T) {
+	s := newArchivedSite(t)
+	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	s.checkExtents(115, 120)
 }
 
-// A queue manager that was put back to an older state writes other extents of
-// the same names: no copy of the old ones lets them go, nor is it told that
-// they are archived.
-func TestExtentsOfAnotherLife(t *testing.T) {
-	manyProcesses(t)
+// A reverted queue manager reuses extent names. Copies of the old extents must not let
+// the new ones be deleted or marked as archived.
+func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
+	skipProcessesIfShort(t)
 	for _, management := range []string{"Manual", "Archive"} {
 		t.Run(management, func(t *testing.T) {
-			s := archived(t)
-			s.rewrite("LogManagement=Manual", "LogManagement="+management)
+			s := newArchivedSite(t)
+			s.editQMIni("LogManagement=Manual", "LogManagement="+management)
 			s.change(func(m *fakemq.Manager) { m.Management = management })
 			other := bytes.Repeat([]byte("put back "), 1000)[:8192]
 			s.must(os.WriteFile(s.path(105), other, 0o660))
 			target := s.apply("fast-startup")
 			from := 100
-			if management == "Archive" { // of the older ones it heard before, and took them
+			if management == "Archive" { // the older ones were marked, and the queue manager removed them
 				from = 105
 			}
-			s.stays(target, from, "their contents differ")
+			s.checkRetained(target, from, "their contents differ")
 			if !hasFinding(target, finding.CopyDamaged) {
 				t.Errorf("findings %v", target.Findings)
 			}
@@ -104,65 +101,63 @@ func TestExtentsOfAnotherLife(t *testing.T) {
 	}
 }
 
-// A copy of another size is of another content: the extent is to be saved, and
-// the store does not write over the one that it has.
+// A copy of a different size is not accepted, and the store does not overwrite it.
 func TestExtentDiffersFromItsCopy(t *testing.T) {
-	manyProcesses(t)
-	s := newExtents(t, longMedia())
+	skipProcessesIfShort(t)
+	s := newExtentSite(t, mediaOldest())
 	by := s.run(connect.Plan, "fast-startup").Run.ID
-	s.put(s.look(), by, 105, []byte("of another life"))
+	s.storeCopy(s.takeSnapshot(), by, 105, []byte("of another life"))
 	target := s.apply("fast-startup")
-	s.stays(target, 105, "another content of the same segment")
-	if got := s.there(); got[0] != 105 {
+	s.checkRetained(target, 105, "another content of the same segment")
+	if got := s.extentNumbers(); got[0] != 105 {
 		t.Errorf("%v are there", got)
 	}
 }
 
-// A copy of another incarnation is none of this log, whatever it holds: the
-// extent is saved beside it.
+// A copy from another incarnation is ignored, and the extent is archived alongside it.
 func TestExtentOfAnotherIncarnation(t *testing.T) {
-	manyProcesses(t)
-	s := archived(t)
+	skipProcessesIfShort(t)
+	s := newArchivedSite(t)
 	before := len(s.manifestsOf(105))
 	s.change(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
-	target := s.apply("fast-startup") // the ledger knows the target: its points did not go back
+	target := s.apply("fast-startup") // the target is known and its recovery points have not moved back
 	if taskOutcome(target, false) == Applied && len(s.manifestsOf(105)) != before+1 {
-		t.Errorf("%d copies: %s", len(s.manifestsOf(105)), sayings(target))
+		t.Errorf("%d copies: %s", len(s.manifestsOf(105)), allMessages(target))
 	}
-	s.wants(target, each(100, 114, "archive N done", "delete N done"))
+	s.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
 }
 
-// A flipped bit in a stored frame: the run that leans on the copy stops before
-// anything is deleted, and marks it. The next one saves the extent again.
-func TestExtentCopyFlipped(t *testing.T) {
-	manyProcesses(t)
-	s := archived(t)
-	s.flip(105)
-	s.stays(s.apply("fast-startup"), 100, "S0000105.LOG may go only with a whole copy")
+// A run that depends on a corrupt copy stops before deleting anything and marks the copy.
+// The next run archives the extent again.
+func TestCorruptCopyStopsDeletes(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newArchivedSite(t)
+	s.corruptCopy(105)
+	s.checkRetained(s.apply("fast-startup"), 100, "S0000105.LOG requires an intact copy")
 	target := s.apply("fast-startup")
 	if !strings.Contains(extentOutcomes(target), "archive 105 done, delete 105 done") {
-		t.Errorf("%s: %s", extentOutcomes(target), sayings(target))
+		t.Errorf("%s: %s", extentOutcomes(target), allMessages(target))
 	}
-	s.holdsFrom(115, 120)
+	s.checkExtents(115, 120)
 }
 
-// Two archived files that were swapped on disk: reading the copies names both,
-// and a run that leans on them stops.
-func TestExtentCopiesSwapped(t *testing.T) {
-	s := archived(t)
+// If two stored files are swapped, a run that depends on them stops, and verification
+// reports both.
+func TestSwappedCopiesStopDeletes(t *testing.T) {
+	s := newArchivedSite(t)
 	a, b := s.copyFile(103), s.copyFile(110)
 	s.must(os.Rename(a, a+".x"))
 	s.must(os.Rename(b, a))
 	s.must(os.Rename(a+".x", b))
-	s.stays(s.apply("fast-startup"), 100, "S0000103.LOG may go only with a whole copy")
-	var named []string
-	for c, err := range s.keeper.List(t.Context(), "QM1") {
+	s.checkRetained(s.apply("fast-startup"), 100, "S0000103.LOG requires an intact copy")
+	var damaged []string
+	for c, err := range s.store.List(t.Context(), "QM1") {
 		s.must(err)
-		if err := s.keeper.Verify(t.Context(), c); err != nil {
-			named = append(named, c.Segment.Name)
+		if err := s.store.Verify(t.Context(), c); err != nil {
+			damaged = append(damaged, c.Segment.Name)
 		}
 	}
-	if got := strings.Join(named, " "); got != "S0000103.LOG S0000110.LOG" {
-		t.Errorf("named: %s", got)
+	if got := strings.Join(damaged, " "); got != "S0000103.LOG S0000110.LOG" {
+		t.Errorf("damaged copies: %s", got)
 	}
 }

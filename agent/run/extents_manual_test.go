@@ -17,34 +17,33 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// Under LogManagement=Manual exactly the extents go that are older than both
-// points, the oldest first. The ledger has it, and what is there afterwards was
-// looked at.
-func TestExtentsManual(t *testing.T) {
+// With LogManagement=Manual, exactly the extents older than both recovery points are
+// deleted, oldest first.
+func TestDeleteExtents(t *testing.T) {
 	tests := []struct {
 		name    string
 		manager fakemq.Manager
-		from    int // that go
+		from    int // the range to be deleted
 		to      int
 	}{
-		{"restart older than media (case 18)", case18(), 100, 111},
-		{"media older than restart", longMedia(), 100, 107},
-		{"around the wrap (case 17)", fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998}, 9999995, 9999997},
-		{"a level that prints no severity", fakemq.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, Older: true}, 1, 3},
+		{"restart older than media", restartOldest(), 100, 111},
+		{"media older than restart", mediaOldest(), 100, 107},
+		{"extent numbers wrap around", fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998}, 9999995, 9999997},
+		{"MQ version without severity suffixes", fakemq.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, Older: true}, 1, 3},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			s := newExtents(t, test.manager)
-			kept := s.contents(test.to+1, test.manager.Current)
+			s := newExtentSite(t, test.manager)
+			retained := s.extentChecksums(test.to+1, test.manager.Current)
 			var unlinked []string
-			s.hook.after = func(what string, id recovery.SegmentID, done bool) {
-				if what == removes && done {
+			s.hook.after = func(op string, id recovery.SegmentID, done bool) {
+				if op == opRemove && done {
 					unlinked = append(unlinked, id.Name)
 				}
 			}
 			target := s.apply("conservative")
-			s.wants(target, each(test.from, test.to, "delete N done"))
+			s.checkActions(target, forExtents(test.from, test.to, "delete N done"))
 			var want []string
 			for n := test.from; n <= test.to; n++ {
 				want = append(want, mq.ExtentName(n))
@@ -52,98 +51,94 @@ func TestExtentsManual(t *testing.T) {
 			if !slices.Equal(unlinked, want) {
 				t.Errorf("unlinked %v, want %v", unlinked, want)
 			}
-			if now := s.contents(test.from, test.manager.Current); !maps.Equal(now, kept) {
-				t.Errorf("%d extents are as they were, want %d", len(now), len(kept))
+			if now := s.extentChecksums(test.from, test.manager.Current); !maps.Equal(now, retained) {
+				t.Errorf("%d extents are unchanged, want %d", len(now), len(retained))
 			}
-			back := target.ReadBack
-			if back == nil || back.Deleted != len(want) || back.BytesFreed != int64(len(want))*8192 || back.Outlook.Restart.Ready != recovery.AtOnce.String() || back.Outlook.Rebuild.Ready != recovery.AtOnce.String() {
-				t.Errorf("read back: %+v", back)
+			readBack := target.ReadBack
+			if readBack == nil || readBack.Deleted != len(want) || readBack.BytesFreed != int64(len(want))*8192 || readBack.Outlook.Restart.Ready != recovery.AtOnce.String() || readBack.Outlook.Rebuild.Ready != recovery.AtOnce.String() {
+				t.Errorf("read back: %+v", readBack)
 			}
-			if open := s.openExtents(); open != 0 {
+			if open := s.countOpenIntents(); open != 0 {
 				t.Errorf("%d open", open)
 			}
 			if _, err := s.ledger.Verify(t.Context()); err != nil {
 				t.Error(err)
 			}
 			again := s.apply("conservative")
-			s.wants(again, "")
+			s.checkActions(again, "")
 		})
 	}
 }
 
-// openExtents counts the actions of which nobody saw the end.
-func (s *extentSite) openExtents() int {
+func (s *extentSite) countOpenIntents() int {
 	s.t.Helper()
 	open, err := s.ledger.OpenIntents(s.t.Context(), s.target.Name)
 	s.must(err)
 	return len(open)
 }
 
-// head gives the newest record of the ledger.
-func (s *extentSite) head() ledger.Head {
+func (s *extentSite) ledgerHead() ledger.Head {
 	s.t.Helper()
 	head, err := s.ledger.Verify(s.t.Context())
 	s.must(err)
 	return head
 }
 
-// What is no complete log extent of the queue manager's own is never touched:
-// control files, files of others, those beyond the current one (case 13).
-func TestExtentsNeverTouched(t *testing.T) {
-	manyProcesses(t)
-	s := newExtents(t, case18())
+// Control files, unrelated files and preformatted extents are never deleted.
+func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newExtentSite(t, restartOldest())
 	others := map[string]string{
 		"amqhlctl.lfh": "LFH", "nativeha.ini": "NativeHALocalInstance:", "S0000099.LOG.gz": "zip", "s0000098.log": "small", "S0000097.TXT": "text",
 		"S00000096.LOG": "eight digits", "X0000101.LOG": "x", ".hidden": "h", "with blank.LOG": "b", "R0000101.LOG.bak": "r",
 	}
 	for name, body := range others {
-		s.must(os.WriteFile(filepath.Join(s.log, name), []byte(body), 0o600))
+		s.must(os.WriteFile(filepath.Join(s.logDir, name), []byte(body), 0o600))
 	}
-	s.must(os.Mkdir(filepath.Join(s.log, "S0000095.LOG"), 0o750))
-	for _, ahead := range []int{131, 132} { // formatted ahead
+	s.must(os.Mkdir(filepath.Join(s.logDir, "S0000095.LOG"), 0o750))
+	for _, ahead := range []int{131, 132} { // preformatted
 		s.must(os.WriteFile(s.path(ahead), make([]byte, 8192), 0o600))
 	}
-	before := s.names()
-	s.wants(s.apply("conservative"), each(100, 111, "delete N done"))
-	after := s.names()
+	before := s.fileNames()
+	s.checkActions(s.apply("conservative"), forExtents(100, 111, "delete N done"))
+	after := s.fileNames()
 	for _, name := range before {
 		_, number, err := mq.ParseExtent(name)
-		goes := err == nil && name == mq.ExtentName(number) && number >= 100 && number < 112
-		if slices.Contains(after, name) == goes {
-			t.Errorf("%s: there is %v", name, !goes)
+		wantDeleted := err == nil && name == mq.ExtentName(number) && number >= 100 && number < 112
+		if slices.Contains(after, name) == wantDeleted {
+			t.Errorf("%s: exists = %v", name, !wantDeleted)
 		}
 	}
 	for name, body := range others {
-		if got, err := os.ReadFile(filepath.Join(s.log, name)); err != nil || string(got) != body {
+		if got, err := os.ReadFile(filepath.Join(s.logDir, name)); err != nil || string(got) != body {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
 }
 
-// An extent that belongs to another user than the current one stays, and what
-// is newer waits behind it: they go oldest first.
+// An extent with a different owner is retained, and so are all newer ones.
 func TestExtentOfAnotherOwnerStays(t *testing.T) {
-	s := newExtents(t, case18())
+	s := newExtentSite(t, restartOldest())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
-		w := tamper(d)
-		w.answer = func(q mq.Question, a mq.Answer) mq.Answer {
+		w := newFaultyDialer(d)
+		w.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
 			if q.Language == mq.LogDir {
-				a.Body = []byte(reowned(string(a.Body), mq.ExtentName(105), "intruder"))
+				a.Body = []byte(changeOwner(string(a.Body), mq.ExtentName(105), "intruder"))
 			}
 			return a
 		}
 		return w
 	}
 	target := s.apply("conservative")
-	s.wants(target, each(100, 104, "delete N done"))
-	s.holdsFrom(105, 130)
+	s.checkActions(target, forExtents(100, 104, "delete N done"))
+	s.checkExtents(105, 130)
 	if !hasFinding(target, finding.ForeignFiles) {
 		t.Errorf("findings %v", target.Findings)
 	}
 }
 
-// reowned gives a listing in which a file belongs to another user.
-func reowned(listing, name, owner string) string {
+// changeOwner changes the owner of one file in a directory listing.
+func changeOwner(listing, name, owner string) string {
 	var lines []string
 	for line := range strings.Lines(listing) {
 		if fields := strings.Fields(line); len(fields) == 5 && fields[0] == name {
@@ -155,13 +150,12 @@ func reowned(listing, name, owner string) string {
 	return strings.Join(lines, "")
 }
 
-// Where the queue manager removes its extents itself, or nobody may, nothing is
-// done, whatever the policy is; aggressive is only reported. The reason is in
-// the report.
-func TestExtentsLeftAlone(t *testing.T) {
-	manyProcesses(t)
+// Nothing is deleted if the queue manager manages its extents, the log is circular or the
+// strategy is report-only. A finding gives the reason.
+func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
+	skipProcessesIfShort(t)
 	with := func(set func(*fakemq.Manager)) fakemq.Manager {
-		m := longMedia()
+		m := mediaOldest()
 		set(&m)
 		return m
 	}
@@ -173,64 +167,64 @@ func TestExtentsLeftAlone(t *testing.T) {
 	}{
 		{"automatic", with(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.ManagerRemoves},
 		{"replicated", with(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.ManagerRemoves},
-		{"replicated, and said to be manual", with(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.ManagerRemoves},
+		{"replicated with manual management", with(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.ManagerRemoves},
 		{"archive without a store", with(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.ManagerRemoves},
 		{"circular", with(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.LogNotPruned},
-		{"aggressive", longMedia(), []string{"aggressive"}, finding.ReportOnly},
+		{"aggressive", mediaOldest(), []string{"aggressive"}, finding.ReportOnly},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			s := newExtents(t, test.manager)
-			before := digest(t, s.host.Root)
-			s.hook.before = func(what string, id recovery.SegmentID) { t.Errorf("%s %s", what, id) }
+			s := newExtentSite(t, test.manager)
+			before := hashTree(t, s.host.Root)
+			s.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("%s %s", op, id) }
 			for _, policy := range test.policies {
 				target := s.apply(policy)
-				s.wants(target, "")
+				s.checkActions(target, "")
 				if !hasFinding(target, test.code) || target.Totals.Delete != 0 {
 					t.Errorf("%s: findings %v, totals %+v", policy, target.Findings, target.Totals)
 				}
 			}
-			if digest(t, s.host.Root) != before {
+			if hashTree(t, s.host.Root) != before {
 				t.Error("something has changed")
 			}
 		})
 	}
 }
 
-// A dry run has no writer, and changes nothing: not the extents, not the store;
-// one that is not recorded nothing of the ledger either.
+// A dry run has no writer and changes neither the extents nor the store. Plan does not
+// change the ledger either.
 func TestExtentsDryRun(t *testing.T) {
-	manyProcesses(t)
-	s := newExtents(t, longMedia())
-	s.run(connect.Plan, "conservative") // the ledger is there
-	state := filepath.Dir(s.vault)
-	before, ledgerBefore := digest(t, s.host.Root), s.head()
-	s.hook.before = func(what string, id recovery.SegmentID) { t.Errorf("%s %s", what, id) }
+	skipProcessesIfShort(t)
+	s := newExtentSite(t, mediaOldest())
+	s.run(connect.Plan, "conservative") // creates the ledger
+	state := filepath.Dir(s.storeDir)
+	before, ledgerBefore := hashTree(t, s.host.Root), s.ledgerHead()
+	s.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("%s %s", op, id) }
 	for _, policy := range []string{"conservative", "saved", "fast-startup", "aggressive"} {
-		if _, err := Plan(t.Context(), s.order(connect.Plan, policy)); err != nil {
+		if _, err := Plan(t.Context(), s.options(connect.Plan, policy)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if head := s.head(); head != ledgerBefore {
+	if head := s.ledgerHead(); head != ledgerBefore {
 		t.Errorf("the ledger has changed: %v", head)
 	}
 	for _, policy := range []string{"conservative", "saved", "fast-startup", "aggressive"} {
 		s.run(connect.Plan, policy)
 	}
-	if _, err := Restore(t.Context(), RestoreOrder{Order: s.order(connect.Plan, "saved"), Target: s.target, Needed: true}); err != nil {
+	if _, err := Restore(t.Context(), RestoreOrder{Order: s.options(connect.Plan, "saved"), Target: s.target, Needed: true}); err != nil {
 		t.Error(err)
 	}
-	if _, err := Prune(t.Context(), PruneOrder{Order: s.order(connect.Plan, "saved"), Target: s.target}); err != nil {
+	if _, err := Prune(t.Context(), PruneOrder{Order: s.options(connect.Plan, "saved"), Target: s.target}); err != nil {
 		t.Error(err)
 	}
-	if digest(t, s.host.Root) != before {
+	if hashTree(t, s.host.Root) != before {
 		t.Error("a dry run has changed the extents")
 	}
 	if entries, err := os.ReadDir(state); err != nil || len(entries) != 0 {
 		t.Errorf("a dry run has made %v, %v", entries, err)
 	}
-	if _, err := s.order(connect.Plan, "saved").Gate.Writer(t.Context(), s.target, drivers.For(s.target)); err == nil {
-		t.Error("a writer was handed out")
+	if _, err := s.options(connect.Plan, "saved").Gate.Writer(t.Context(), s.target, drivers.For(s.target)); err == nil {
+		t.Error("a dry run obtained a writer")
 	}
 }

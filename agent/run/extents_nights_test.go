@@ -12,67 +12,65 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// Nights (thirty in the nightly run) of a policy that is applied, in the middle of which the numbers
-// begin anew (case 17). Each night the queue manager has written some extents,
-// and its points have moved as they like, never back. What is unlinked was not
-// needed at that very moment, by the queue manager's own state; after every
-// night each extent that the policy promises to have is there byte for byte, and
-// the rest that a recovery reads is in the store, byte for byte.
-func TestThirtyNightsOfExtents(t *testing.T) {
-	manyProcesses(t)
+// TestExtentsSoak applies a policy every night while the queue manager writes extents,
+// its recovery points advance at random and the extent numbers wrap around. No extent is
+// deleted while the queue manager's own state requires it. After each night, the
+// guaranteed extents are unchanged and all other required ones have intact copies.
+func TestExtentsSoak(t *testing.T) {
+	skipProcessesIfShort(t)
 	nights := testrun.Pick(8, 30)
 	for _, policy := range []string{"conservative", "fast-startup"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
 			random := testrun.Rand(1)
-			last := 10_000_000 - nights // there the first night begins
-			n := &extentNights{
-				extentSite: newExtents(t, fakemq.Manager{Name: "QM1", First: last - 12, Current: last, Restart: last - 2, Media: last - 7}),
-				policy:     policy, all: map[int]string{},
+			last := 10_000_000 - nights // so that the numbers wrap during the test
+			n := &extentSoak{
+				extentSite: newExtentSite(t, fakemq.Manager{Name: "QM1", First: last - 12, Current: last, Restart: last - 2, Media: last - 7}),
+				policy:     policy, checksums: map[int]string{},
 			}
-			n.note(last - 12)
-			n.hook.before = n.unlinking
+			n.recordChecksums(last - 12)
+			n.hook.before = n.checkUnlink
 			n.run(connect.Plan, policy)
 			for night := range nights {
-				n.live(random)
-				n.night()
+				n.simulateDay(random)
+				n.applyAndCheck()
 				if t.Failed() {
 					t.Fatalf("night %d: %+v", night, n.manager())
 				}
 			}
 			if n.deleted < nights/2 || policy == "fast-startup" && n.archived < n.deleted {
-				t.Errorf("%d deleted, %d archived: this shows little", n.deleted, n.archived)
+				t.Errorf("%d deleted, %d archived: too few for a meaningful test", n.deleted, n.archived)
 			}
 			if m := n.manager(); m.Current <= 10_000_000 || m.Restart <= 10_000_000 {
-				t.Errorf("the numbers did not begin anew: %d", m.Current)
+				t.Errorf("the extent numbers did not wrap: %d", m.Current)
 			}
 			t.Logf("%d deleted, %d archived", n.deleted, n.archived)
 		})
 	}
 }
 
-// extentNights is a queue manager whose nights are lived. Its numbers go on
-// beyond the last one.
-type extentNights struct {
+// extentSoak is the state of TestExtentsSoak. Its extent numbers keep counting past the
+// wrap.
+type extentSoak struct {
 	*extentSite
 	policy            string
-	all               map[int]string // digest of each complete extent that ever was, by number
+	checksums         map[int]string // of every completed extent, by number
 	deleted, archived int
 }
 
-// note remembers the contents of what has been completed, from a number on.
-func (n *extentNights) note(from int) {
+// recordChecksums remembers the checksums of the completed extents from a number onwards.
+func (n *extentSoak) recordChecksums(from int) {
 	n.t.Helper()
-	for number, digest := range n.contents(from, n.manager().Current-1) {
-		if before, known := n.all[number]; known && before != digest {
-			n.t.Errorf("%s has another content", mq.ExtentName(number))
+	for number, digest := range n.extentChecksums(from, n.manager().Current-1) {
+		if before, known := n.checksums[number]; known && before != digest {
+			n.t.Errorf("the content of %s has changed", mq.ExtentName(number))
 		}
-		n.all[number] = digest
+		n.checksums[number] = digest
 	}
 }
 
-// live has the queue manager write on, its points moving forward or not at all.
-func (n *extentNights) live(random *rand.Rand) {
+// simulateDay writes some extents and may advance the recovery points.
+func (n *extentSoak) simulateDay(random *rand.Rand) {
 	n.t.Helper()
 	before := n.manager()
 	n.must(n.host.Advance(n.target.Name, 1+random.IntN(4)))
@@ -82,36 +80,34 @@ func (n *extentNights) live(random *rand.Rand) {
 			m.Media = max(before.Media, m.Current-random.IntN(10)) // images of some objects
 		}
 	})
-	n.note(before.Current - 12)
+	n.recordChecksums(before.Current - 12)
 }
 
-// promised gives the oldest extent that is on the system at all times.
-func (n *extentNights) promised(m fakemq.Manager) int {
+// oldestGuaranteed returns the oldest extent that the policy must keep on the system.
+func (n *extentSoak) oldestGuaranteed(m fakemq.Manager) int {
 	if n.policy == "conservative" {
 		return min(m.Restart, m.Media)
 	}
 	return m.Restart
 }
 
-// unlinking is the oracle: it knows what the queue manager itself does, at the
-// moment at which a file goes.
-func (n *extentNights) unlinking(what string, id recovery.SegmentID) {
-	if what != removes {
+// checkUnlink checks each delete, as it happens, against the queue manager's own state.
+func (n *extentSoak) checkUnlink(op string, id recovery.SegmentID) {
+	if op != opRemove {
 		return
 	}
 	m := n.manager()
 	_, number, err := mq.ParseExtent(id.Name)
-	if err != nil || mq.ExtentDistance(number, n.promised(m)) <= 0 {
+	if err != nil || mq.ExtentDistance(number, n.oldestGuaranteed(m)) <= 0 {
 		n.t.Errorf("%s is unlinked (%v), with RECLOG %d, MEDIALOG %d", id, err, m.Restart, m.Media)
 	}
 }
 
-// night applies the policy and looks at what is there.
-func (n *extentNights) night() {
+func (n *extentSoak) applyAndCheck() {
 	n.t.Helper()
 	m := n.manager()
-	promised, needed := n.promised(m), min(m.Restart, m.Media)
-	before := n.contents(promised, m.Current)
+	guaranteed, needed := n.oldestGuaranteed(m), min(m.Restart, m.Media)
+	before := n.extentChecksums(guaranteed, m.Current)
 	target := n.apply(n.policy)
 	if target.Error != "" || hasCriticalFinding(target) {
 		n.t.Errorf("a false alarm: %q, %v", target.Error, target.Findings)
@@ -127,28 +123,28 @@ func (n *extentNights) night() {
 			n.archived++
 		}
 	}
-	if now := n.contents(promised, m.Current); len(now) != m.Current-promised+1 || !maps.Equal(now, before) {
-		n.t.Errorf("%d extents from %d to %d are there as they were", len(now), promised, m.Current)
+	if now := n.extentChecksums(guaranteed, m.Current); len(now) != m.Current-guaranteed+1 || !maps.Equal(now, before) {
+		n.t.Errorf("only %d extents from %d to %d are unchanged", len(now), guaranteed, m.Current)
 	}
-	there, copies := n.contents(needed, m.Current), n.copies()
-	for number := needed; number < promised; number++ {
-		if _, ok := there[number]; !ok && copies[mq.ExtentName(number)] != n.all[number] {
-			n.t.Errorf("%s is needed, and neither on the system nor, as it was, in the store", mq.ExtentName(number))
+	onSystem, copies := n.extentChecksums(needed, m.Current), n.copyChecksums()
+	for number := needed; number < guaranteed; number++ {
+		if _, ok := onSystem[number]; !ok && copies[mq.ExtentName(number)] != n.checksums[number] {
+			n.t.Errorf("%s is required, but is not on the system and has no intact copy", mq.ExtentName(number))
 		}
 	}
-	if oldest := n.contents(promised-20, promised-1); len(oldest) > 0 {
-		n.t.Errorf("%d extents before the promised one are left", len(oldest))
+	if oldest := n.extentChecksums(guaranteed-20, guaranteed-1); len(oldest) > 0 {
+		n.t.Errorf("%d extents before the oldest guaranteed one remain", len(oldest))
 	}
 }
 
-// copies gives the digests of the verified copies by name, read back.
-func (s *extentSite) copies() map[string]string {
+// copyChecksums verifies the copies and returns their checksums by name.
+func (s *extentSite) copyChecksums() map[string]string {
 	s.t.Helper()
 	all := map[string]string{}
-	for c, err := range s.keeper.List(s.t.Context(), s.target.Name) {
+	for c, err := range s.store.List(s.t.Context(), s.target.Name) {
 		s.must(err)
 		if c.Verified {
-			s.must(s.keeper.Verify(s.t.Context(), c))
+			s.must(s.store.Verify(s.t.Context(), c))
 			all[c.Segment.Name] = c.SHA256
 		}
 	}

@@ -16,8 +16,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// rewrite changes a text in qm.ini.
-func (s *extentSite) rewrite(old, now string) {
+func (s *extentSite) editQMIni(old, replacement string) {
 	s.t.Helper()
 	file := filepath.Join(s.manager().Data, "qm.ini")
 	body, err := os.ReadFile(file)
@@ -25,40 +24,39 @@ func (s *extentSite) rewrite(old, now string) {
 	if !strings.Contains(string(body), old) {
 		s.t.Fatalf("qm.ini has no %q", old)
 	}
-	s.must(os.WriteFile(file, []byte(strings.Replace(string(body), old, now, 1)), 0o660))
+	s.must(os.WriteFile(file, []byte(strings.Replace(string(body), old, replacement, 1)), 0o660))
 }
 
-// Whatever becomes so between the plan and the first delete, or in the middle of
-// the deletes, stops the run at the next look: nothing more is deleted, and the
-// run says why.
-func TestExtentsStopWhen(t *testing.T) {
-	manyProcesses(t)
+// A change between planning and the first delete, or during the deletes, stops the run at
+// the next snapshot.
+func TestExtentDeletesStopOnChange(t *testing.T) {
+	skipProcessesIfShort(t)
 	change := func(f func(*fakemq.Manager)) func(*extentSite) { return func(s *extentSite) { s.change(f) } }
 	tests := []struct {
-		name   string
-		happen func(s *extentSite)
-		says   string
+		name    string
+		trigger func(s *extentSite)
+		want    string
 	}{
 		{"it becomes a standby", change(func(m *fakemq.Manager) { m.Status = "Running as standby" }), "Running as standby"},
-		{"it runs elsewhere", change(func(m *fakemq.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "does not plainly run"},
-		{"it ends", change(func(m *fakemq.Manager) { m.Ended = true }), "does not plainly run"},
-		{"another of its name", change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "is not what it was"},
+		{"it runs elsewhere", change(func(m *fakemq.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "is not running"},
+		{"it ends", change(func(m *fakemq.Manager) { m.Ended = true }), "is not running"},
+		{"queue manager re-created", change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "identity of QM1 has changed"},
 		{"RECLOG went back", change(func(m *fakemq.Manager) { m.Restart = 105 }), "S0000105.LOG"},
 		{"MEDIALOG went back", change(func(m *fakemq.Manager) { m.Media = 115 }), "S0000115.LOG"},
 		{"CURRLOG is gone", func(s *extentSite) { s.must(os.Remove(s.path(130))) }, "S0000130.LOG"},
 		{"the control file is gone", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Log, "amqhlctl.lfh"))) }, "amqhlctl.lfh"},
-		{"a log of Db2", func(s *extentSite) { s.must(os.WriteFile(filepath.Join(s.log, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
-		{"the queue manager removes them itself", func(s *extentSite) { s.rewrite("LogManagement=Manual", "LogManagement=Automatic") }, "queue manager removes"},
-		{"the type is not clear", func(s *extentSite) { s.rewrite("LogType=LINEAR", "LogType=CIRCULAR") }, "LogType"},
-		{"the log was moved", func(s *extentSite) { s.rewrite("LogPath="+s.manager().Log, "LogPath=/elsewhere/QM1") }, "/elsewhere/QM1"},
+		{"a log of Db2", func(s *extentSite) { s.must(os.WriteFile(filepath.Join(s.logDir, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
+		{"the queue manager removes them itself", func(s *extentSite) { s.editQMIni("LogManagement=Manual", "LogManagement=Automatic") }, "queue manager removes"},
+		{"conflicting log type", func(s *extentSite) { s.editQMIni("LogType=LINEAR", "LogType=CIRCULAR") }, "LogType"},
+		{"the log was moved", func(s *extentSite) { s.editQMIni("LogPath="+s.manager().Log, "LogPath=/elsewhere/QM1") }, "/elsewhere/QM1"},
 		{"qm.ini can't be read", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Data, "qm.ini"))) }, "qm.ini"},
-		{"runmqsc fails", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Failing)) }, "does not plainly run"},
-		{"half an answer", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Half)) }, ""},
-		{"another answers", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Another)) }, ""},
+		{"runmqsc fails", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Failing)) }, "is not running"},
+		{"truncated response", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Half)) }, ""},
+		{"wrong queue manager", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Another)) }, ""},
 		{"a data backup is noted", func(s *extentSite) {
 			_, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(101)})
 			s.must(err)
-		}, "may not go"},
+		}, "must be retained"},
 		{"a hold", func(s *extentSite) {
 			_, err := s.ledger.AddHold(s.t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration", By: "ann"})
 			s.must(err)
@@ -68,49 +66,49 @@ func TestExtentsStopWhen(t *testing.T) {
 		for _, when := range []string{"before", "in the middle"} {
 			t.Run(test.name+" "+when, func(t *testing.T) {
 				t.Parallel()
-				m := case18()
+				m := restartOldest()
 				m.Media = 118
-				s := newExtents(t, m)
+				s := newExtentSite(t, m)
 				s.run(connect.Plan, "conservative")
 				var unlinked []string
-				s.hook.before = func(what string, id recovery.SegmentID) {
+				s.hook.before = func(op string, id recovery.SegmentID) {
 					switch {
-					case what == opens && when == "before":
-						test.happen(s)
-					case what == removes && id.Name == mq.ExtentName(102) && when != "before":
-						test.happen(s)
+					case op == opOpen && when == "before":
+						test.trigger(s)
+					case op == opRemove && id.Name == mq.ExtentName(102) && when != "before":
+						test.trigger(s)
 						s.shift.Store(int64(maxSnapshotAge))
 					}
 				}
-				s.hook.after = func(what string, id recovery.SegmentID, done bool) {
-					if what == removes && done {
+				s.hook.after = func(op string, id recovery.SegmentID, done bool) {
+					if op == opRemove && done {
 						unlinked = append(unlinked, id.Name)
 					}
 				}
 				target := s.run(connect.Apply, "conservative").Targets[0]
 				want := 0
 				if when != "before" {
-					// What is being deleted when it happens was judged by a look that is
-					// not a minute old; but not all of it gets past the writer.
+					// The delete in progress was checked against a recent snapshot, so it
+					// proceeds unless the writer's own checks reject it.
 					want = 3
 				}
 				if len(unlinked) > want || len(unlinked) < want-1 {
 					t.Errorf("unlinked %v", unlinked)
 				}
-				if taskOutcome(target, false) == Applied || test.says != "" && !strings.Contains(sayings(target), test.says) {
-					t.Errorf("%s does not say %q", sayings(target), test.says)
+				if taskOutcome(target, false) == Applied || test.want != "" && !strings.Contains(allMessages(target), test.want) {
+					t.Errorf("messages %s do not contain %q", allMessages(target), test.want)
 				}
 				for _, a := range target.Actions[len(unlinked):] {
 					if a.Outcome == "done" || a.Outcome == "planned" {
 						t.Errorf("%s %s is %s: %s", a.Kind, a.Object, a.Outcome, a.Evidence)
 					}
 				}
-				if got := s.contents(112, 129); len(got) != 18 {
+				if got := s.extentChecksums(112, 129); len(got) != 18 {
 					t.Errorf("%d are left", len(got))
 				}
-				// Where nothing proves any more whose folder it is, the next run that
-				// sees it says what became of the batch.
-				if open := s.openExtents(); open != 0 && test.name != "the control file is gone" {
+				// Without the control file the directory cannot be identified, so the
+				// intents stay open for a later run.
+				if open := s.countOpenIntents(); open != 0 && test.name != "the control file is gone" {
 					t.Errorf("%d open", open)
 				}
 			})
@@ -118,47 +116,45 @@ func TestExtentsStopWhen(t *testing.T) {
 	}
 }
 
-// sayings is all that a record says of why.
-func sayings(t record.Target) string {
-	words := []string{t.Error}
+// allMessages joins the error, findings and evidence of a record.
+func allMessages(t record.Target) string {
+	lines := []string{t.Error}
 	for _, f := range t.Findings {
-		words = append(words, string(f.Code)+": "+f.Text)
+		lines = append(lines, string(f.Code)+": "+f.Text)
 	}
 	for _, a := range t.Actions {
-		words = append(words, a.Evidence)
+		lines = append(lines, a.Evidence)
 	}
-	return strings.Join(words, "\n")
+	return strings.Join(lines, "\n")
 }
 
-// What a batch did whose end nothing proved is found out by the next run that
-// sees the log again.
-func TestExtentsProvenAgain(t *testing.T) {
-	s := newExtents(t, case18())
+func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
+	s := newExtentSite(t, restartOldest())
 	s.run(connect.Plan, "conservative")
 	control := filepath.Join(s.manager().Log, "amqhlctl.lfh")
-	s.hook.before = func(what string, id recovery.SegmentID) {
-		if what == removes && id.Name == mq.ExtentName(102) {
+	s.hook.before = func(op string, id recovery.SegmentID) {
+		if op == opRemove && id.Name == mq.ExtentName(102) {
 			s.must(os.Remove(control))
 			s.shift.Store(int64(maxSnapshotAge))
 		}
 	}
 	s.run(connect.Apply, "conservative")
 	s.hook.before = nil
-	if target := s.run(connect.Apply, "conservative").Targets[0]; !hasCriticalFinding(target) || s.openExtents() == 0 {
-		t.Errorf("%d open: %s", s.openExtents(), sayings(target))
+	if target := s.run(connect.Apply, "conservative").Targets[0]; !hasCriticalFinding(target) || s.countOpenIntents() == 0 {
+		t.Errorf("%d open: %s", s.countOpenIntents(), allMessages(target))
 	}
-	s.holdsFrom(103, 130)
+	s.checkExtents(103, 130)
 	s.must(os.WriteFile(control, []byte("LFH"), 0o660))
-	s.wants(s.run(connect.Apply, "conservative").Targets[0], each(103, 111, "delete N done"))
-	if s.openExtents() != 0 {
-		t.Errorf("%d open", s.openExtents())
+	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], forExtents(103, 111, "delete N done"))
+	if s.countOpenIntents() != 0 {
+		t.Errorf("%d open", s.countOpenIntents())
 	}
 }
 
-// What has another fingerprint than what was judged is not deleted, though it
-// has the same name, and nothing is deleted past it: it is there afterwards.
+// An extent whose fingerprint changed after it was checked is not deleted, and neither
+// are newer ones.
 func TestChangedExtentStays(t *testing.T) {
-	manyProcesses(t)
+	skipProcessesIfShort(t)
 	tests := map[string]func(s *extentSite, file string){
 		"touched": func(s *extentSite, file string) { s.must(os.Chtimes(file, time.Now(), time.Now().Add(-time.Hour))) },
 		"replaced": func(s *extentSite, file string) {
@@ -166,61 +162,60 @@ func TestChangedExtentStays(t *testing.T) {
 			s.must(os.Rename(file+".new", file))
 		},
 		"shorter": func(s *extentSite, file string) { s.must(os.Truncate(file, 100)) },
-		"a link in its place": func(s *extentSite, file string) {
-			s.must(os.Rename(file, filepath.Join(s.vaultless(), "moved")))
+		"replaced by a symbolic link": func(s *extentSite, file string) {
+			s.must(os.Rename(file, filepath.Join(s.scratchDir(), "moved")))
 			s.must(os.Symlink(s.path(125), file))
 		},
-		"a folder in its place": func(s *extentSite, file string) { s.must(os.Remove(file)); s.must(os.Mkdir(file, 0o700)) },
-		"a second name":         func(s *extentSite, file string) { s.must(os.Link(file, filepath.Join(s.vaultless(), "second"))) },
+		"replaced by a directory": func(s *extentSite, file string) { s.must(os.Remove(file)); s.must(os.Mkdir(file, 0o700)) },
+		"hard link added":         func(s *extentSite, file string) { s.must(os.Link(file, filepath.Join(s.scratchDir(), "second"))) },
 	}
-	for name, happen := range tests {
-		for _, when := range []string{opens, removes} {
+	for name, trigger := range tests {
+		for _, when := range []string{opOpen, opRemove} {
 			t.Run(name+" before "+when, func(t *testing.T) {
 				t.Parallel()
-				s := newExtents(t, case18())
+				s := newExtentSite(t, restartOldest())
 				s.run(connect.Plan, "conservative")
-				s.hook.before = func(what string, id recovery.SegmentID) {
-					if what == when && (when == opens || id.Name == mq.ExtentName(104)) {
-						happen(s, s.path(104))
+				s.hook.before = func(op string, id recovery.SegmentID) {
+					if op == when && (when == opOpen || id.Name == mq.ExtentName(104)) {
+						trigger(s, s.path(104))
 					}
 				}
 				target := s.run(connect.Apply, "conservative").Targets[0]
 				for _, a := range target.Actions {
 					number := strings.TrimLeft(a.Object[len(a.Object)-11:len(a.Object)-4], "0")
-					if done := a.Outcome == "done"; done && number >= "104" || done && when == opens && name != "a second name" {
+					if done := a.Outcome == "done"; done && number >= "104" || done && when == opOpen && name != "hard link added" {
 						t.Errorf("%s %s is %s: %s", a.Kind, number, a.Outcome, a.Evidence)
 					}
 				}
 				if _, err := os.Lstat(s.path(104)); err != nil {
 					t.Error(err)
 				}
-				if got := s.contents(105, 130); len(got) != 26 {
+				if got := s.extentChecksums(105, 130); len(got) != 26 {
 					t.Errorf("%d are left", len(got))
 				}
 				if taskOutcome(target, false) == Applied {
-					t.Errorf("%s", sayings(target))
+					t.Errorf("%s", allMessages(target))
 				}
 			})
 		}
 	}
 }
 
-// vaultless is a folder beside the log, on its file system.
-func (s *extentSite) vaultless() string { return filepath.Dir(s.host.Root) }
+// scratchDir returns a directory outside the log but on the same file system.
+func (s *extentSite) scratchDir() string { return filepath.Dir(s.host.Root) }
 
-// An extent that somebody else removed meanwhile is gone, as it was to be: the
-// others follow.
+// An extent that another process deleted counts as deleted, and the run continues.
 func TestExtentRemovedByOthers(t *testing.T) {
-	s := newExtents(t, case18())
+	s := newExtentSite(t, restartOldest())
 	s.run(connect.Plan, "conservative")
-	s.hook.before = func(what string, id recovery.SegmentID) {
-		if what == removes && id.Name == mq.ExtentName(104) {
+	s.hook.before = func(op string, id recovery.SegmentID) {
+		if op == opRemove && id.Name == mq.ExtentName(104) {
 			s.must(os.Remove(s.path(104)))
 		}
 	}
 	target := s.run(connect.Apply, "conservative").Targets[0]
-	s.wants(target, each(100, 111, "delete N done"))
-	if !slices.ContainsFunc(target.Actions, func(a record.Action) bool { return strings.Contains(a.Evidence, "looked again: it is gone") }) {
-		t.Error("it does not say that it was looked at")
+	s.checkActions(target, forExtents(100, 111, "delete N done"))
+	if !slices.ContainsFunc(target.Actions, func(a record.Action) bool { return strings.Contains(a.Evidence, "checked again: it is gone") }) {
+		t.Error("no evidence says that the extent was checked again")
 	}
 }

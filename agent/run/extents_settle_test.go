@@ -14,20 +14,20 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// diesAfter leaves what a process has intended that died at it: the claim runs
-// out an hour later.
-func (s *extentSite) diesAfter(actions ...plugins.Action) {
+// leaveOpenIntents records the intents of a process that then crashed, and advances the
+// clock past its lease.
+func (s *extentSite) leaveOpenIntents(actions ...plugins.Action) {
 	s.t.Helper()
 	lease, err := s.ledger.Claim(s.t.Context(), ledger.Firing{Target: "QM1", Task: ApplyTask, Policy: "saved", Run: "died", By: "a test", For: time.Minute})
 	s.must(err)
-	for _, one := range batches(actions) {
-		s.must(s.ledger.Intend(s.t.Context(), lease, one))
+	for _, batch := range groupIntoIntents(actions) {
+		s.must(s.ledger.Intend(s.t.Context(), lease, batch))
 	}
 	s.shift.Add(int64(time.Hour))
 }
 
-// batches gives deletes together, and each other action by itself.
-func batches(actions []plugins.Action) [][]plugins.Action {
+// groupIntoIntents groups consecutive deletes and puts every other action on its own.
+func groupIntoIntents(actions []plugins.Action) [][]plugins.Action {
 	var all [][]plugins.Action
 	for _, a := range actions {
 		if n := len(all); n > 0 && a.Kind == plugins.KindDelete && all[n-1][0].Kind == plugins.KindDelete {
@@ -39,11 +39,11 @@ func batches(actions []plugins.Action) [][]plugins.Action {
 	return all
 }
 
-// action is one on an extent as it lies there now.
+// action returns an action on an extent with its current fingerprint.
 func (s *extentSite) action(kind plugins.Kind, number int) plugins.Action {
 	s.t.Helper()
 	id := recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
-	segment, ok := s.look().Segment(id)
+	segment, ok := s.takeSnapshot().Segment(id)
 	if !ok {
 		s.t.Fatalf("%d is not there", number)
 	}
@@ -54,8 +54,8 @@ func (s *extentSite) action(kind plugins.Kind, number int) plugins.Action {
 	return a
 }
 
-// settled gives what the ledger says became of the dead run's actions.
-func (s *extentSite) settled() map[string]string {
+// openIntentStates returns the states of the open intents by action ID.
+func (s *extentSite) openIntentStates() map[string]string {
 	s.t.Helper()
 	open, err := s.ledger.OpenIntents(s.t.Context(), "QM1")
 	s.must(err)
@@ -66,22 +66,22 @@ func (s *extentSite) settled() map[string]string {
 	return found
 }
 
-// An applier that died in the middle of its deletes: the next run finds out
-// which are gone, deletes the others, and none twice.
-func TestExtentsDiedDeleting(t *testing.T) {
-	s := newExtents(t, case18())
+// After a crash during deletes, the next run finds out which extents are gone and deletes
+// only the others.
+func TestCrashDuringExtentDeletes(t *testing.T) {
+	s := newExtentSite(t, restartOldest())
 	s.run(connect.Plan, "conservative")
 	var intended []plugins.Action
 	for n := 100; n < 112; n++ {
 		intended = append(intended, s.action(plugins.KindDelete, n))
 	}
-	s.diesAfter(intended...)
-	for n := 100; n < 105; n++ { // so far it came
+	s.leaveOpenIntents(intended...)
+	for n := 100; n < 105; n++ { // deleted before the crash
 		s.must(os.Remove(s.path(n)))
 	}
-	s.wants(s.run(connect.Apply, "conservative").Targets[0], each(105, 111, "delete N done"))
-	s.holdsFrom(112, 130)
-	if open := s.settled(); len(open) != 0 {
+	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], forExtents(105, 111, "delete N done"))
+	s.checkExtents(112, 130)
+	if open := s.openIntentStates(); len(open) != 0 {
 		t.Errorf("open: %v", open)
 	}
 	if _, err := s.ledger.Verify(t.Context()); err != nil {
@@ -89,89 +89,86 @@ func TestExtentsDiedDeleting(t *testing.T) {
 	}
 }
 
-// One that died after a delete, and what it deleted was restored before the
-// next run: the file is there, and nobody says that it is gone.
-func TestExtentsDiedAndRestored(t *testing.T) {
-	manyProcesses(t)
-	s := newExtents(t, longMedia())
+// An open delete of an extent that has since been restored is not reconciled as done.
+func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newExtentSite(t, mediaOldest())
 	s.run(connect.Plan, "fast-startup")
-	var doomed []plugins.Action
+	var deletes []plugins.Action
 	for n := 100; n < 115; n++ {
-		doomed = append(doomed, s.action(plugins.KindDelete, n))
+		deletes = append(deletes, s.action(plugins.KindDelete, n))
 	}
-	s.wants(s.run(connect.Apply, "fast-startup").Targets[0], each(100, 114, "archive N done", "delete N done"))
-	s.diesAfter(doomed[8:]...) // as if nobody had seen the end of these
+	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], forExtents(100, 114, "archive N done", "delete N done"))
+	s.leaveOpenIntents(deletes[8:]...) // as if their results were never recorded
 	list, err := s.restoreFor(connect.Apply, recovery.Media)
 	if err != nil || len(list) != 7 {
 		t.Fatalf("%v, %v", list, err)
 	}
-	a := s.applierOn("fast-startup")
+	a := s.newApplier("fast-startup")
 	seen, err := a.takeSnapshot(t.Context())
 	s.must(err)
-	for _, one := range doomed[8:] {
-		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: one}, seen); state != plugins.Failed || !strings.Contains(evidence, "it is there") {
-			t.Errorf("%s: %s, %s", one.Object, state, evidence)
+	for _, action := range deletes[8:] {
+		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: action}, seen); state != plugins.Failed || !strings.Contains(evidence, "it exists") {
+			t.Errorf("%s: %s, %s", action.Object, state, evidence)
 		}
 	}
-	s.wants(s.run(connect.Apply, "fast-startup").Targets[0], "") // it is held
-	s.holdsFrom(108, 120)
+	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], "") // it is held
+	s.checkExtents(108, 120)
 }
 
-// applierOn is one of a run that has not begun.
-func (s *extentSite) applierOn(policy string) *applier {
+func (s *extentSite) newApplier(policy string) *applier {
 	s.t.Helper()
-	return newRunner(s.order(connect.Apply, policy)).newApplier(job{target: s.target})
+	return newRunner(s.options(connect.Apply, policy)).newApplier(job{target: s.target})
 }
 
-// An applier that died between the copy and the word to the queue manager, or
-// before anybody saw what became of either: the next run copies nothing twice,
-// and tells the queue manager of what it still waits for.
-func TestExtentsDiedReporting(t *testing.T) {
-	manyProcesses(t)
-	s := newExtents(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
+// After a crash between archiving and marking, the next run copies nothing twice and
+// marks the remaining extents.
+func TestCrashDuringMarkArchived(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newExtentSite(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
 	by := s.run(connect.Plan, "saved").Run.ID
-	seen := s.look()
+	seen := s.takeSnapshot()
 	copyOf := func(n int) {
 		body, err := os.ReadFile(s.path(n))
 		s.must(err)
-		s.put(seen, by, n, body)
+		s.storeCopy(seen, by, n, body)
 	}
 	copyOf(100)
 	copyOf(101)
-	s.diesAfter(s.action(plugins.KindArchive, 100), s.action(plugins.KindMarkArchived, 100), // copied and told
-		s.action(plugins.KindArchive, 101), s.action(plugins.KindMarkArchived, 101), // copied, not told
+	s.leaveOpenIntents(s.action(plugins.KindArchive, 100), s.action(plugins.KindMarkArchived, 100), // copied and marked
+		s.action(plugins.KindArchive, 101), s.action(plugins.KindMarkArchived, 101), // copied, not marked
 		s.action(plugins.KindArchive, 102)) // neither
 	s.change(func(m *fakemq.Manager) { m.Reported = []int{100} })
-	want := "mark-archived 101 done, " + each(102, 105, "archive N done", "mark-archived N done")
-	s.wants(s.run(connect.Apply, "saved").Targets[0], want)
-	if open := s.settled(); len(open) != 0 {
+	want := "mark-archived 101 done, " + forExtents(102, 105, "archive N done", "mark-archived N done")
+	s.checkActions(s.run(connect.Apply, "saved").Targets[0], want)
+	if open := s.openIntentStates(); len(open) != 0 {
 		t.Errorf("open: %v", open)
 	}
-	if m := s.manager(); len(m.Reported) != 6 || len(s.copies()) != 6 {
-		t.Errorf("reported %v, %d copies", m.Reported, len(s.copies()))
+	if m := s.manager(); len(m.Reported) != 6 || len(s.copyChecksums()) != 6 {
+		t.Errorf("reported %v, %d copies", m.Reported, len(s.copyChecksums()))
 	}
-	s.holdsFrom(100, 106)
+	s.checkExtents(100, 106)
 }
 
-// The ledger fails when an outcome is to be written: the run ends, and the next
-// one finds out.
-func TestExtentsLedgerFails(t *testing.T) {
-	s := newExtents(t, case18())
+// If the ledger fails while results are recorded, the run ends and the next one
+// reconciles them.
+func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
+	s := newExtentSite(t, restartOldest())
 	s.run(connect.Plan, "conservative")
-	s.hook.after = func(what string, _ recovery.SegmentID, _ bool) {
-		if what == forces {
+	s.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
+		if op == opForce {
 			s.must(s.ledger.Close())
 		}
 	}
-	if record, err := Run(t.Context(), s.order(connect.Apply, "conservative")); err == nil {
-		t.Errorf("%s", record.Run.Outcome)
+	if rec, err := Run(t.Context(), s.options(connect.Apply, "conservative")); err == nil {
+		t.Errorf("%s", rec.Run.Outcome)
 	}
-	s.holdsFrom(112, 130)
+	s.checkExtents(112, 130)
 	s.hook.after = nil
-	s.reopen()
+	s.openLedger()
 	s.shift.Add(int64(time.Hour))
-	s.wants(s.run(connect.Apply, "conservative").Targets[0], "")
-	if open := s.settled(); len(open) != 0 {
+	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], "")
+	if open := s.openIntentStates(); len(open) != 0 {
 		t.Errorf("open: %v", open)
 	}
 }

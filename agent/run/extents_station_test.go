@@ -70,41 +70,40 @@ policy "aggressive" {
 }
 `
 
-// extentSite is a machine of stand-ins with one queue manager, a store on another
-// folder and a ledger: all that a run needs, with real files.
+// extentSite is a fake Multiplatforms host with one queue manager, a store and a ledger,
+// all using real files.
 type extentSite struct {
-	*station
-	host  *fakemq.Host
-	log   string // folder of the extents
-	state string // that of the ledger
-	hook  hook
-	// shift is how far the clock of this machine was put forward.
+	*testSite
+	host     *fakemq.Host
+	logDir   string
+	stateDir string
+	hook     hookDialer
+	// shift is the offset of the agent's clock.
 	shift atomic.Int64
 }
 
-// case18 is the log of case 18: restart older than media.
-func case18() fakemq.Manager {
+// restartOldest is a log whose restart point is older than its media recovery point.
+func restartOldest() fakemq.Manager {
 	return fakemq.Manager{Name: "QM1", First: 100, Current: 130, Restart: 112, Media: 120}
 }
 
-// longMedia is a log whose media point lies before its restart point.
-func longMedia() fakemq.Manager {
+// mediaOldest is a log whose media recovery point is older than its restart point.
+func mediaOldest() fakemq.Manager {
 	return fakemq.Manager{Name: "QM1", First: 100, Current: 120, Restart: 115, Media: 108}
 }
 
-// manyProcesses is a test that asks the stand-ins again and again. With -short, as
-// the race detector is run, it is left out: each question is a process, which
-// the detector makes slow and finds nothing in.
-func manyProcesses(t *testing.T) {
+// skipProcessesIfShort skips a test that starts many processes under -short, which the
+// race step uses. The race detector makes them slow and finds nothing in them.
+func skipProcessesIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("a test of many processes")
+		t.Skip("starts many processes")
 	}
 }
 
-func newExtents(t *testing.T, m fakemq.Manager) *extentSite {
+func newExtentSite(t *testing.T, m fakemq.Manager) *extentSite {
 	t.Helper()
-	s := &extentSite{station: &station{t: t, text: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
+	s := &extentSite{testSite: &testSite{t: t, policyText: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
 	s.now = func() time.Time { return time.Now().Add(time.Duration(s.shift.Load())) }
 	var err error
 	s.host, err = fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
@@ -114,31 +113,29 @@ func newExtents(t *testing.T, m fakemq.Manager) *extentSite {
 	}
 	m, err = s.host.Create(m)
 	s.must(err)
-	s.log = m.Active()
-	s.vault = filepath.Join(t.TempDir(), "vault")
-	s.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.vault, SameFilesystem: true})
+	s.logDir = m.Active()
+	s.storeDir = filepath.Join(t.TempDir(), "vault")
+	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir, SameFilesystem: true})
 	s.must(err)
 
-	s.state = filepath.Join(t.TempDir(), "state")
-	s.reopen()
+	s.stateDir = filepath.Join(t.TempDir(), "state")
+	s.openLedger()
 	t.Cleanup(func() { _ = s.ledger.Close() })
-	s.plugin = archiving{archive.Plugin{Version: "1"}}
+	s.plugin = archiveAdapter{archive.Plugin{Version: "1"}}
 	return s
 }
 
-// reopen opens the ledger.
-func (s *extentSite) reopen() {
+func (s *extentSite) openLedger() {
 	s.t.Helper()
 	var err error
-	s.ledger, err = ledger.Open(s.t.Context(), s.state, ledger.Options{Clock: s.now})
+	s.ledger, err = ledger.Open(s.t.Context(), s.stateDir, ledger.Options{Clock: s.now})
 	s.must(err)
 }
 
-// order makes the order of one run, over a connection of its own as another
-// process would have it.
-func (s *extentSite) order(mode connect.Mode, policy string) Order {
+// options returns the options of one run, with a new connection.
+func (s *extentSite) options(mode connect.Mode, policy string) Order {
 	s.t.Helper()
-	o := s.station.order(mode, policy)
+	o := s.testSite.options(mode, policy)
 	dial := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
 	if !testrun.Nightly() {
 		dial = multi.Dial(fakeCommands{s.host})
@@ -146,7 +143,7 @@ func (s *extentSite) order(mode connect.Mode, policy string) Order {
 	if s.wrap != nil {
 		dial = s.wrap(dial)
 	}
-	keepers := map[string]store.Store{"vault": s.keeper}
+	keepers := map[string]store.Store{"vault": s.store}
 	o.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
 	o.Gate = connect.New(mode, map[string]connect.Dialer{s.target.Name: connect.Hosted(&s.hook, Knowledge{s.ledger, keepers})})
 	o.Simulated = nil
@@ -154,16 +151,16 @@ func (s *extentSite) order(mode connect.Mode, policy string) Order {
 	return o
 }
 
-// run carries out a policy, which must not fail.
+// run runs a policy and fails the test on an error.
 func (s *extentSite) run(mode connect.Mode, policy string) record.Record {
 	s.t.Helper()
-	record, err := Run(s.t.Context(), s.order(mode, policy))
+	rec, err := Run(s.t.Context(), s.options(mode, policy))
 	s.must(err)
-	return record
+	return rec
 }
 
-// apply carries out a policy on a target that is known, and gives what became of
-// it there.
+// apply applies a policy, after a dry run if the target is new, and returns the target's
+// record.
 func (s *extentSite) apply(policy string) record.Target {
 	s.t.Helper()
 	known, err := s.ledger.Known(s.t.Context(), s.target.Name)
@@ -174,19 +171,19 @@ func (s *extentSite) apply(policy string) record.Target {
 	return s.run(connect.Apply, policy).Targets[0]
 }
 
-// wants checks the outcome of a target: no error, no critical finding, and the
-// actions in their order.
-func (s *extentSite) wants(target record.Target, actions string) {
+// checkActions checks that a record has no error or critical finding and has the given
+// actions.
+func (s *extentSite) checkActions(target record.Target, want string) {
 	s.t.Helper()
 	if target.Error != "" || hasCriticalFinding(target) {
 		s.t.Errorf("error %q, findings %v", target.Error, target.Findings)
 	}
-	if got := extentOutcomes(target); got != actions {
-		s.t.Errorf("actions\n%s\nwant\n%s", got, actions)
+	if got := extentOutcomes(target); got != want {
+		s.t.Errorf("actions\n%s\nwant\n%s", got, want)
 	}
 }
 
-// extentOutcomes writes actions as "delete 100 done, delete 101 done".
+// extentOutcomes formats actions as "delete 100 done, delete 101 done".
 func extentOutcomes(t record.Target) string {
 	var list []string
 	for _, a := range t.Actions {
@@ -202,18 +199,19 @@ func extentOutcomes(t record.Target) string {
 	return strings.Join(list, ", ")
 }
 
-// each writes the same words for a run of numbers, both ends included.
-func each(from, to int, words ...string) string {
+// forExtents expands the templates for each extent in an inclusive range, replacing N
+// with its number.
+func forExtents(from, to int, templates ...string) string {
 	var list []string
 	for n := from; n <= to; n++ {
-		for _, w := range words {
+		for _, w := range templates {
 			list = append(list, strings.ReplaceAll(w, "N", strings.TrimLeft(mq.ExtentName(n)[1:8], "0")))
 		}
 	}
 	return strings.Join(list, ", ")
 }
 
-// change changes the queue manager as a test wants it.
+// change modifies the fake queue manager.
 func (s *extentSite) change(f func(*fakemq.Manager)) {
 	s.t.Helper()
 	s.must(s.host.Change(s.target.Name, f))
@@ -226,13 +224,13 @@ func (s *extentSite) manager() fakemq.Manager {
 	return m
 }
 
-func (s *extentSite) path(number int) string { return filepath.Join(s.log, mq.ExtentName(number)) }
+func (s *extentSite) path(number int) string { return filepath.Join(s.logDir, mq.ExtentName(number)) }
 
-// there gives the numbers of the S files, in the order of names.
-func (s *extentSite) there() []int {
+// extentNumbers returns the numbers of the S files, sorted by name.
+func (s *extentSite) extentNumbers() []int {
 	s.t.Helper()
 	var numbers []int
-	for _, name := range s.names() {
+	for _, name := range s.fileNames() {
 		if kind, number, err := mq.ParseExtent(name); err == nil && kind == mq.LogExtent {
 			numbers = append(numbers, number)
 		}
@@ -240,8 +238,8 @@ func (s *extentSite) there() []int {
 	return numbers
 }
 
-// names gives all that is in the folder of the extents.
-func (s *extentSite) names() []string {
+// fileNames lists the log directory.
+func (s *extentSite) fileNames() []string {
 	s.t.Helper()
 	m := s.manager()
 	names, err := m.Extents()
@@ -249,21 +247,20 @@ func (s *extentSite) names() []string {
 	return names
 }
 
-// holdsFrom checks that exactly the extents from one number to another are
-// there.
-func (s *extentSite) holdsFrom(from, to int) {
+// checkExtents checks that exactly the extents in an inclusive range exist.
+func (s *extentSite) checkExtents(from, to int) {
 	s.t.Helper()
 	var want []int
 	for n := from; n <= to; n++ {
 		want = append(want, n)
 	}
-	if got := s.there(); !slices.Equal(got, want) {
-		s.t.Errorf("extents %v are there, want %d to %d", got, from, to)
+	if got := s.extentNumbers(); !slices.Equal(got, want) {
+		s.t.Errorf("extents %v exist, want %d to %d", got, from, to)
 	}
 }
 
-// contents gives the digests of extents by number, of those that are there.
-func (s *extentSite) contents(from, to int) map[int]string {
+// checksums returns the checksums of the existing extents in a range, by number.
+func (s *extentSite) extentChecksums(from, to int) map[int]string {
 	s.t.Helper()
 	all := map[int]string{}
 	for n := from; n <= to; n++ {
@@ -278,25 +275,25 @@ func (s *extentSite) contents(from, to int) map[int]string {
 	return all
 }
 
-// archiving is the archive plugin as a run sees it.
-type archiving struct{ archive.Plugin }
+// archiveAdapter runs the archive plugin in the test process.
+type archiveAdapter struct{ archive.Plugin }
 
-func (archiving) SHA256() string { return "00" }
-func (archiving) Stop() error    { return nil }
-func (archiving) Performs() bool { return false }
-func (archiving) Confirms() bool { return true }
-func (archiving) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+func (archiveAdapter) SHA256() string { return "00" }
+func (archiveAdapter) Stop() error    { return nil }
+func (archiveAdapter) Performs() bool { return false }
+func (archiveAdapter) Confirms() bool { return true }
+func (archiveAdapter) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
 	return nil, nil
 }
 
-func (p archiving) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	return p.Plugin.Plan(ctx, request, asHost{asker, progress})
+func (p archiveAdapter) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	return p.Plugin.Plan(ctx, request, testHost{asker, progress})
 }
 
-func (p archiving) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
-	return p.Plugin.Confirm(ctx, action, asHost{asker, progress})
+func (p archiveAdapter) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
+	return p.Plugin.Confirm(ctx, action, testHost{asker, progress})
 }
 
-func (archiving) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
-	return plugins.Result{}, errors.New("it performs nothing")
+func (archiveAdapter) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+	return plugins.Result{}, errors.New("not implemented")
 }

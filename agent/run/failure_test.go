@@ -15,61 +15,61 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// tampered is a connection on which things go wrong.
-type tampered struct {
+// faultyDialer injects faults into queries and deletes.
+type faultyDialer struct {
 	connect.Dialer
-	ask    func(n int, q mq.Question) error // before the nth question; an error is its answer
-	answer func(q mq.Question, a mq.Answer) mq.Answer
-	remove func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
+	beforeQuery  func(n int, q mq.Question) error // called before the nth query; an error fails it
+	editResponse func(q mq.Question, a mq.Answer) mq.Answer
+	remove       func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
 
-	asked, removed *int
+	queries, removed *int
 }
 
-func tamper(d connect.Dialer) *tampered {
-	return &tampered{Dialer: d, asked: new(int), removed: new(int)}
+func newFaultyDialer(d connect.Dialer) *faultyDialer {
+	return &faultyDialer{Dialer: d, queries: new(int), removed: new(int)}
 }
 
-func (d *tampered) Reader(ctx context.Context) (connect.Reader, error) {
+func (d *faultyDialer) Reader(ctx context.Context) (connect.Reader, error) {
 	reader, err := d.Dialer.Reader(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return tamperedReader{reader, d}, nil
+	return faultyReader{reader, d}, nil
 }
 
-func (d *tampered) Writer(ctx context.Context) (connect.Writer, error) {
+func (d *faultyDialer) Writer(ctx context.Context) (connect.Writer, error) {
 	writer, err := d.Dialer.Writer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return tamperedWriter{writer, d}, nil
+	return faultyWriter{writer, d}, nil
 }
 
-type tamperedReader struct {
+type faultyReader struct {
 	connect.Reader
-	dialer *tampered
+	dialer *faultyDialer
 }
 
-func (r tamperedReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	*r.dialer.asked++
-	if r.dialer.ask != nil {
-		if err := r.dialer.ask(*r.dialer.asked, q); err != nil {
+func (r faultyReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	*r.dialer.queries++
+	if r.dialer.beforeQuery != nil {
+		if err := r.dialer.beforeQuery(*r.dialer.queries, q); err != nil {
 			return mq.Answer{}, err
 		}
 	}
 	answer, err := r.Reader.Ask(ctx, q)
-	if err == nil && r.dialer.answer != nil {
-		answer = r.dialer.answer(q, answer)
+	if err == nil && r.dialer.editResponse != nil {
+		answer = r.dialer.editResponse(q, answer)
 	}
 	return answer, err
 }
 
-type tamperedWriter struct {
+type faultyWriter struct {
 	connect.Writer
-	dialer *tampered
+	dialer *faultyDialer
 }
 
-func (w tamperedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+func (w faultyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
 	*w.dialer.removed++
 	next := func() (mq.Answer, plugins.State, error) { return w.Writer.Remove(ctx, r) }
 	if w.dialer.remove == nil {
@@ -78,40 +78,41 @@ func (w tamperedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answe
 	return w.dialer.remove(*w.dialer.removed, next)
 }
 
-// ready is a station on which receivers may go, known to its ledger.
-func ready(t *testing.T) *station {
+// newReadySite returns a site that is known to its ledger and has receivers eligible for
+// deletion.
+func newReadySite(t *testing.T) *testSite {
 	t.Helper()
-	s := newStation(t, 30)
+	s := newJournalSite(t, 30)
 	s.cl(changeReceiver, recordImages)
 	s.run(connect.Plan, "unsaved")
 	return s
 }
 
-// inOrder tells the outcomes of the actions as one word each.
-func inOrder(record record.Record) string {
-	var words []string
-	for _, a := range record.Targets[0].Actions {
-		words = append(words, a.Outcome)
+// actionOutcomes returns the outcomes of the first target's actions, separated by spaces.
+func actionOutcomes(rec record.Record) string {
+	var list []string
+	for _, a := range rec.Targets[0].Actions {
+		list = append(list, a.Outcome)
 	}
-	return strings.Join(words, " ")
+	return strings.Join(list, " ")
 }
 
-// Case 6: what did not answer in time is looked at again. Case 9: nothing is
-// attempted behind the first that is not done.
-func TestDeleteIsLookedAtAgain(t *testing.T) {
+// The outcome of an unconfirmed delete is observed, and no delete is attempted after one
+// that did not succeed.
+func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 	skipSequentialIfShort(t)
 	timeout := func(ended bool) error {
 		return &connect.Timeout{After: time.Minute, Ended: ended, Err: errors.New("CPA7025")}
 	}
-	blind := false // from then on the list can't be had
+	listFails := false
 	tests := []struct {
-		name, second, says string
-		remove             func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
+		name, second, evidence string
+		remove                 func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
 	}{
-		{"still there, and the job ended", "failed", "still there", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		{"still there, and the job ended", "failed", "still exists", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			return mq.Answer{}, plugins.Unknown, timeout(true)
 		}},
-		{"still there, and the job may run", "unknown", "may still run", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+		{"still there, and the job may run", "unknown", "may still be running", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			return mq.Answer{}, plugins.Unknown, timeout(false)
 		}},
 		{"gone", "done", "it is gone", func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
@@ -125,20 +126,20 @@ func TestDeleteIsLookedAtAgain(t *testing.T) {
 		{"refused", "failed", "CPF705E", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			return mq.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
-		{"not visible", "unknown", "does not tell", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
-			blind = true
+		{"not visible", "unknown", "is incomplete", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			listFails = true
 			return mq.Answer{}, plugins.Unknown, timeout(true)
 		}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := ready(t)
+			s := newReadySite(t)
 			before := s.receivers()
-			blind = false
+			listFails = false
 			s.wrap = func(d connect.Dialer) connect.Dialer {
-				w := tamper(d)
-				w.ask = func(_ int, q mq.Question) error {
-					if blind && q.Language == mq.SQL {
+				w := newFaultyDialer(d)
+				w.beforeQuery = func(_ int, q mq.Question) error {
+					if listFails && q.Language == mq.SQL {
 						return &mq.TimedOut{Question: q, After: time.Minute}
 					}
 					return nil
@@ -151,9 +152,9 @@ func TestDeleteIsLookedAtAgain(t *testing.T) {
 				}
 				return w
 			}
-			record := s.run(connect.Apply, "unsaved")
-			target := record.Targets[0]
-			got := strings.Fields(inOrder(record))
+			rec := s.run(connect.Apply, "unsaved")
+			target := rec.Targets[0]
+			got := strings.Fields(actionOutcomes(rec))
 			rest := "skipped"
 			if test.second == "done" {
 				rest = "done"
@@ -167,13 +168,13 @@ func TestDeleteIsLookedAtAgain(t *testing.T) {
 					t.Errorf("action %d is %s, want %s: %s", i+1, outcome, want, target.Actions[i].Evidence)
 				}
 			}
-			if !strings.Contains(target.Actions[1].Evidence, test.says) {
-				t.Errorf("evidence %q does not say %q", target.Actions[1].Evidence, test.says)
+			if !strings.Contains(target.Actions[1].Evidence, test.evidence) {
+				t.Errorf("evidence %q does not contain %q", target.Actions[1].Evidence, test.evidence)
 			}
-			if rest == "skipped" && record.Run.Outcome != InPart {
-				t.Errorf("outcome %s", record.Run.Outcome)
+			if rest == "skipped" && rec.Run.Outcome != InPart {
+				t.Errorf("outcome %s", rec.Run.Outcome)
 			}
-			blind = false
+			listFails = false
 			gone := 1
 			if test.second == "done" {
 				gone = len(got)
@@ -185,7 +186,7 @@ func TestDeleteIsLookedAtAgain(t *testing.T) {
 			if err != nil || len(open) > 0 != (test.second == "unknown") {
 				t.Errorf("open: %v, %v", open, err)
 			}
-			// The next run looks at what was left open, and does the rest.
+			// The next run reconciles the open intents and deletes the rest.
 			s.wrap = nil
 			if next := s.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied {
 				t.Errorf("the next run: %s, %v", next.Run.Outcome, next.Targets[0].Findings)
@@ -197,16 +198,14 @@ func TestDeleteIsLookedAtAgain(t *testing.T) {
 	}
 }
 
-// What is seen while segments are deleted ends the run when nothing may go by
-// it: the queue manager does not plainly run any more.
-func TestStoppedOnTheWay(t *testing.T) {
-	s := ready(t)
+func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
+	s := newReadySite(t)
 	var shift time.Duration
 	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
 	s.wrap = func(d connect.Dialer) connect.Dialer {
-		w := tamper(d)
+		w := newFaultyDialer(d)
 		ending := false
-		w.ask = func(_ int, q mq.Question) error {
+		w.beforeQuery = func(_ int, q mq.Question) error {
 			if ending && q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
 				return &mq.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
 			}
@@ -221,24 +220,22 @@ func TestStoppedOnTheWay(t *testing.T) {
 		return w
 	}
 	before := len(s.receivers())
-	record := s.run(connect.Apply, "unsaved")
+	rec := s.run(connect.Apply, "unsaved")
 	if left := len(s.receivers()); left != before-2 {
 		t.Errorf("%d of %d left, want 2 gone", left, before)
 	}
-	if !hasFinding(record.Targets[0], finding.GuardRefused) || record.Run.Outcome != InPart {
-		t.Errorf("%s, %v", record.Run.Outcome, record.Targets[0].Findings)
+	if !hasFinding(rec.Targets[0], finding.GuardRefused) || rec.Run.Outcome != InPart {
+		t.Errorf("%s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
-// A queue manager that was started anew while segments are deleted ends the
-// run: what was planned on is over.
-func TestStartedAnewOnTheWay(t *testing.T) {
-	s := ready(t)
+func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
+	s := newReadySite(t)
 	var shift time.Duration
 	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
 	s.wrap = func(d connect.Dialer) connect.Dialer {
-		w := tamper(d)
-		w.answer = func(q mq.Question, a mq.Answer) mq.Answer {
+		w := newFaultyDialer(d)
+		w.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
 			if shift > 0 && q.Language == mq.MQSC {
 				a.Body = []byte(regexp.MustCompile(`STARTTI\([^)]*\)`).ReplaceAllString(string(a.Body), "STARTTI(23.59.58)"))
 			}
@@ -253,8 +250,8 @@ func TestStartedAnewOnTheWay(t *testing.T) {
 		return w
 	}
 	before := len(s.receivers())
-	record := s.run(connect.Apply, "unsaved")
-	if f := record.Targets[0].Findings[0]; f.Code != finding.RunStopped || !strings.Contains(f.Text, "started anew") || len(s.receivers()) != before-2 {
+	rec := s.run(connect.Apply, "unsaved")
+	if f := rec.Targets[0].Findings[0]; f.Code != finding.RunStopped || !strings.Contains(f.Text, "was restarted") || len(s.receivers()) != before-2 {
 		t.Errorf("%v, %d of %d left", f, len(s.receivers()), before)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// zoned gives digits as a user space has them, in EBCDIC.
+// zoned encodes digits in EBCDIC, as in a user space.
 func zoned(digits string) []byte {
 	text := []byte(digits)
 	for i := range text {
@@ -21,36 +21,36 @@ func zoned(digits string) []byte {
 	return text
 }
 
-// Whatever becomes so between the look that was planned on and the first thing
-// that is done ends the run before that: a command is not sent either.
-func TestLookedAtBeforeAnythingIsDone(t *testing.T) {
+// A change between planning and the first action stops the run before any action,
+// including commands.
+func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 	tests := []struct {
-		name   string
-		code   finding.Code
-		happen func(s *station, d *tampered) // once the writer is opened
+		name    string
+		code    finding.Code
+		trigger func(s *testSite, d *faultyDialer) // called when the writer is opened
 	}{
-		{"a hold", finding.GuardRefused, func(s *station, _ *tampered) {
+		{"a hold", finding.GuardRefused, func(s *testSite, _ *faultyDialer) {
 			_, err := s.ledger.AddHold(s.t.Context(), ledger.Hold{Target: "ORDERS", Reason: "a migration", By: "ann"})
 			s.must(err)
 		}},
-		{"it does not plainly run any more", finding.GuardRefused, func(_ *station, d *tampered) {
-			d.ask = func(_ int, q mq.Question) error {
+		{"the queue manager ended", finding.GuardRefused, func(_ *testSite, d *faultyDialer) {
+			d.beforeQuery = func(_ int, q mq.Question) error {
 				if q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
 					return &mq.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
 				}
 				return nil
 			}
 		}},
-		{"the receivers can't be listed", finding.GuardRefused, func(_ *station, d *tampered) {
-			d.ask = func(_ int, q mq.Question) error {
+		{"the receivers can't be listed", finding.GuardRefused, func(_ *testSite, d *faultyDialer) {
+			d.beforeQuery = func(_ int, q mq.Question) error {
 				if q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
 					return &mq.TimedOut{Question: q, After: time.Minute}
 				}
 				return nil
 			}
 		}},
-		{"a recovery point went back", finding.RunStopped, func(_ *station, d *tampered) {
-			d.answer = func(q mq.Question, a mq.Answer) mq.Answer {
+		{"a recovery point went back", finding.RunStopped, func(_ *testSite, d *faultyDialer) {
+			d.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
 				if q.Language == mq.UsrSpc { // AMQJRNINF
 					a.Body = slices.Concat(a.Body[:4], zoned("000000"), a.Body[10:20], zoned("20260601080000000"))
 				}
@@ -60,18 +60,18 @@ func TestLookedAtBeforeAnythingIsDone(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := ready(t)
-			s.plugin = newCommander(changeReceiver)
-			var d *tampered
+			s := newReadySite(t)
+			s.plugin = newCommandPlugin(changeReceiver)
+			var d *faultyDialer
 			s.wrap = func(next connect.Dialer) connect.Dialer {
-				d = tamper(next)
+				d = newFaultyDialer(next)
 				return d
 			}
-			h := s.watch()
-			h.opened = func() { test.happen(s, d) }
+			h := s.spyOnWriter()
+			h.opened = func() { test.trigger(s, d) }
 			before := s.receivers()
-			record := s.run(connect.Apply, "unsaved")
-			target := record.Targets[0]
+			rec := s.run(connect.Apply, "unsaved")
+			target := rec.Targets[0]
 			if f := target.Findings[0]; f.Code != test.code {
 				t.Errorf("%v, want %s", f, test.code)
 			}

@@ -41,9 +41,9 @@ func (g *groupSite) scratch(name string) {
 	}))
 }
 
-// lie makes the archive plugin plan actions on exactly these data sets, with
+// planOnly makes the archive plugin plan actions on exactly these data sets, with
 // matching verdicts and without findings.
-func (g *groupSite) lie(kind plugins.Kind, names ...string) {
+func (g *groupSite) planOnly(kind plugins.Kind, names ...string) {
 	g.tamper = func(plan *plugins.Plan) {
 		plan.Actions, plan.Findings, plan.Decision.Findings = nil, nil, nil
 		for _, m := range plan.Decision.Managers {
@@ -59,7 +59,9 @@ func (g *groupSite) lie(kind plugins.Kind, names ...string) {
 	}
 }
 
-func (g *groupSite) bind(b Binding) { g.binds = func(mq.Target) []Binding { return []Binding{b} } }
+func (g *groupSite) constrain(b Binding) {
+	g.constraints = func(mq.Target) []Binding { return []Binding{b} }
+}
 
 // newerBackups makes archive logs 3 and 4 unneeded but for the older page set backup.
 func (g *groupSite) newerBackups() {
@@ -67,7 +69,7 @@ func (g *groupSite) newerBackups() {
 	g.notePageSets()
 }
 
-func TestGuardRejectsLyingPlugin(t *testing.T) {
+func TestGuardChecksArchiveLogs(t *testing.T) {
 	skipSequentialIfShort(t)
 	conservative := recovery.Promise{Strategy: recovery.Conservative}
 	for _, test := range []struct {
@@ -88,10 +90,10 @@ func TestGuardRejectsLyingPlugin(t *testing.T) {
 		{name: "beyond the task's generations", policy: "newest-backup", number: 3, prepare: (*groupSite).newerBackups},
 		{name: "spare generation of another policy", policy: "newest-backup", number: 3, want: "policy nightly", prepare: func(g *groupSite) {
 			g.newerBackups()
-			g.bind(Binding{Policy: "nightly", Promise: conservative, Generations: 1})
+			g.constrain(Binding{Policy: "nightly", Promise: conservative, Generations: 1})
 		}},
 		{name: "another policy only migrates", policy: "delete", number: 1, want: "migrates archive logs", prepare: func(g *groupSite) {
-			g.bind(Binding{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.FastStartup}})
+			g.constrain(Binding{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.FastStartup}})
 		}},
 		{name: "held", policy: "delete", number: 1, want: "support case", prepare: func(g *groupSite) {
 			_, err := g.ledger.AddHold(g.t.Context(), ledger.Hold{Target: "QSG1", Since: g.facts().Observed, Reason: "support case", By: "a test"})
@@ -107,7 +109,7 @@ func TestGuardRejectsLyingPlugin(t *testing.T) {
 		{name: "failed structure", policy: "delete", number: 1, want: "APP1", prepare: func(g *groupSite) { g.fault("QSG1", "fail-structure", "APP1") }},
 		{name: "not expired", policy: "delete", retention: 30, number: 1, want: "may be deleted from 2026-07-01"},
 		{name: "migration before expiry", policy: "migrate", retention: 30, number: 1, prepare: func(g *groupSite) {
-			g.bind(Binding{Policy: "nightly", Promise: conservative})
+			g.constrain(Binding{Policy: "nightly", Promise: conservative})
 		}},
 		{name: "migration of a needed log", policy: "migrate", number: 3, want: "needed from"},
 	} {
@@ -123,7 +125,7 @@ func TestGuardRejectsLyingPlugin(t *testing.T) {
 			if test.want == "" {
 				want = slices.DeleteFunc(want, func(n string) bool { return n == name })
 			}
-			g.lie(kind, name)
+			g.planOnly(kind, name)
 			result := g.run(connect.Apply, test.policy).Targets[0]
 			refusal := findingText(result, finding.GuardRefused)
 			if (refusal == "") != (test.want == "") || !strings.Contains(refusal, test.want) || test.want == "" && hasCriticalFinding(result) {
@@ -139,13 +141,13 @@ func TestGuardRejectsLyingPlugin(t *testing.T) {
 func TestGuardAllowsOneCopyPerRun(t *testing.T) {
 	g := newGroupSite(t, 0)
 	before := len(g.catalog())
-	g.lie(plugins.KindDelete, g.archiveLog("QM01", 1, 1), g.archiveLog("QMBK", 2, 1))
+	g.planOnly(plugins.KindDelete, g.archiveLog("QM01", 1, 1), g.archiveLog("QMBK", 2, 1))
 	if text := findingText(g.run(connect.Apply, "delete").Targets[0], finding.GuardRefused); !strings.Contains(text, "only one copy") {
 		t.Errorf("refusal %q", text)
 	}
 	g.tamper = nil
-	record := g.run(connect.Apply, "delete", "newest-backup") // the second task selects the other copy
-	got := countOutcomes(record.Targets[0]) + countOutcomes(record.Targets[1])
+	rec := g.run(connect.Apply, "delete", "newest-backup") // the second task selects the other copy
+	got := countOutcomes(rec.Targets[0]) + countOutcomes(rec.Targets[1])
 	if removed := before - len(g.catalog()); got != "[done:4][skipped:4]" || removed != 4 {
 		t.Errorf("outcomes %s, %d data sets removed", got, removed)
 	}
@@ -156,7 +158,7 @@ func TestGuardLimitsEachMember(t *testing.T) {
 	if result := g.run(connect.Apply, "one-each").Targets[0]; countOutcomes(result) != "[done:2]" || result.ReadBack.Deleted != 2 {
 		t.Errorf("actions %+v, read back %+v", result.Actions, result.ReadBack)
 	}
-	g.lie(plugins.KindDelete, g.archiveLog("QM01", 1, 1), g.archiveLog("QM01", 1, 2))
+	g.planOnly(plugins.KindDelete, g.archiveLog("QM01", 1, 1), g.archiveLog("QM01", 1, 2))
 	if got := countOutcomes(g.run(connect.Apply, "one-each").Targets[0]); got != "[done:1 skipped:1]" {
 		t.Errorf("outcomes %s", got)
 	}
@@ -181,13 +183,13 @@ func TestGuardObservesTheGroupAgain(t *testing.T) {
 func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 	g := newGroupSite(t, 0)
 	before := g.catalog()
-	record := g.run(connect.Apply, "report")
-	result := record.Targets[1]
-	if record.Run.Outcome != Applied || countOutcomes(result) != "[planned:4]" ||
+	rec := g.run(connect.Apply, "report")
+	result := rec.Targets[1]
+	if rec.Run.Outcome != Applied || countOutcomes(result) != "[planned:4]" ||
 		!strings.HasSuffix(findingText(result, finding.OptInRequired), `task report/archives: allow = ["delete-archive-logs"]`) {
-		t.Errorf("run %s, outcomes %s, findings %v", record.Run.Outcome, countOutcomes(result), result.Findings)
+		t.Errorf("run %s, outcomes %s, findings %v", rec.Run.Outcome, countOutcomes(result), result.Findings)
 	}
-	g.lie(plugins.KindDelete, g.archiveLog("QM01", 1, 1))
+	g.planOnly(plugins.KindDelete, g.archiveLog("QM01", 1, 1))
 	if result := g.run(connect.Apply, "migrate").Targets[0]; findingText(result, finding.ActionRefused) == "" {
 		t.Errorf("the opt-in to migration allowed a delete: %v", result.Findings)
 	}
@@ -232,7 +234,7 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 // Active log data sets are reused, so only RBAs show whether the log went back.
 func TestRestartPositionOnZOS(t *testing.T) {
 	at := func(from recovery.Position, name string) Snapshot {
-		l := lookOf(recovery.Inventory{
+		l := snapshotOf(recovery.Inventory{
 			QueueManager: "QM01",
 			Segments:     []recovery.Segment{{ID: recovery.SegmentID{Name: "A9"}}, {ID: recovery.SegmentID{Name: "DS01"}}},
 			Needs:        []recovery.Need{{Kind: recovery.Restart, From: from, Name: name}},

@@ -86,7 +86,7 @@ policy "report" {
 
 // groupSite is a simulated queue-sharing group with a ledger.
 type groupSite struct {
-	*station
+	*testSite
 	tamper func(*plugins.Plan) // changes the archive plugin's plan
 
 	mu      sync.Mutex
@@ -98,7 +98,7 @@ type groupSite struct {
 // earlier logs, so 1 and 2 are unneeded. Archive logs expire after retention days.
 func newGroupSite(t *testing.T, retention int) *groupSite {
 	t.Helper()
-	g := &groupSite{station: &station{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Question]int{}}
+	g := &groupSite{testSite: &testSite{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Question]int{}}
 	testrun.Fixture(t, fmt.Sprint("group ", retention), g.dir, func() {
 		e, err := sim.Create(t.Context(), g.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
 		g.must(err)
@@ -150,7 +150,7 @@ func (g *groupSite) facts() (group zos.Group) {
 	g.t.Helper()
 	g.open(func(e *sim.Estate) {
 		var err error
-		group, err = zos.Read(g.t.Context(), bare{e}, g.target, zos.Structures|zos.Backups|zos.Usage|zos.Archives|zos.BSDS|zos.ArchiveCatalog)
+		group, err = zos.Read(g.t.Context(), statelessEstate{e}, g.target, zos.Structures|zos.Backups|zos.Usage|zos.Archives|zos.BSDS|zos.ArchiveCatalog)
 		g.must(err)
 	})
 	return group
@@ -185,7 +185,7 @@ func (g *groupSite) order(mode connect.Mode, names ...string) Order {
 	file := filepath.Join(g.t.TempDir(), "site.hcl")
 	g.must(os.WriteFile(file, []byte(groupPolicies), 0o600))
 	configuration, err := policies.Load(policies.Checks{Allow: map[string]policies.Capabilities{
-		archive.Name: usual[archive.Name], cfbackup.Name: policies.Commands("BACKUP CFSTRUCT"), smdsexpand.Name: policies.Commands("ALTER SMDS"),
+		archive.Name: defaultAllow[archive.Name], cfbackup.Name: policies.Commands("BACKUP CFSTRUCT"), smdsexpand.Name: policies.Commands("ALTER SMDS"),
 	}}, file)
 	g.must(err)
 	var chosen []policies.Policy
@@ -198,7 +198,7 @@ func (g *groupSite) order(mode connect.Mode, names ...string) Order {
 	g.runs++
 	return Order{
 		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: chosen, Targets: []mq.Target{g.target}, Ledger: g.ledger,
-		Gate: connect.New(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Binds: constraintsOrNone(g.binds),
+		Gate: connect.New(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Binds: constraintsOrNone(g.constraints),
 		After: func(time.Duration) <-chan time.Time {
 			g.t.Error("the run slept instead of advancing the simulated clock")
 			return time.After(0)
@@ -208,9 +208,9 @@ func (g *groupSite) order(mode connect.Mode, names ...string) Order {
 
 func (g *groupSite) run(mode connect.Mode, names ...string) record.Record {
 	g.t.Helper()
-	record, err := Run(g.t.Context(), g.order(mode, names...))
+	rec, err := Run(g.t.Context(), g.order(mode, names...))
 	g.must(err)
-	return record
+	return rec
 }
 
 type countingDialer struct {
@@ -247,8 +247,8 @@ func (g *groupSite) Start(_ context.Context, name string) (Plugin, error) {
 }
 
 type groupPlugin struct {
-	served // supplies the methods that do not depend on the plugin
-	plugin interface {
+	journalAdapter // supplies the methods that do not depend on the plugin
+	plugin         interface {
 		plugins.Plugin
 		plugins.Confirmer
 	}
@@ -258,7 +258,7 @@ type groupPlugin struct {
 func (p groupPlugin) Describe() plugins.Description { return p.plugin.Describe() }
 
 func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	plan, err := p.plugin.Plan(ctx, request, asHost{asker, progress})
+	plan, err := p.plugin.Plan(ctx, request, testHost{asker, progress})
 	if p.tamper != nil {
 		p.tamper(&plan)
 	}
@@ -266,7 +266,7 @@ func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, asker mq
 }
 
 func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
-	return p.plugin.Confirm(ctx, action, asHost{asker, progress})
+	return p.plugin.Confirm(ctx, action, testHost{asker, progress})
 }
 
 // countOutcomes counts the actions of a task by outcome.
@@ -332,11 +332,11 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 
 	order := g.order(connect.Apply, "backup")
 	order.Now = func() time.Time { return time.Now().Add(24 * time.Hour) } // long after the timeout
-	record, err := Run(t.Context(), order)
+	rec, err := Run(t.Context(), order)
 	g.must(err)
 	open, err := g.ledger.OpenIntents(t.Context(), "QSG1")
 	g.must(err)
-	if later := record.Targets[0]; len(open) != 2 || len(later.Actions) != 0 || findingText(later, finding.OutcomeUnknown) == "" {
+	if later := rec.Targets[0]; len(open) != 2 || len(later.Actions) != 0 || findingText(later, finding.OutcomeUnknown) == "" {
 		t.Errorf("%d open intents, outcomes %s, findings %v", len(open), countOutcomes(later), later.Findings)
 	}
 
@@ -358,9 +358,9 @@ func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 	apply := func(saved Kept) record.Target {
 		order := g.order(connect.Apply, "backup")
 		order.Kept = &saved
-		record, err := Run(t.Context(), order)
+		rec, err := Run(t.Context(), order)
 		g.must(err)
-		return record.Targets[0]
+		return rec.Targets[0]
 	}
 	_, saved, err := PlanToKeep(t.Context(), g.order(connect.Plan, "backup"))
 	g.must(err)

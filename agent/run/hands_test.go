@@ -9,24 +9,23 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// hands is a connection that is watched where it changes something.
-type hands struct {
+// spyDialer records and intercepts the changes made through its writers.
+type spyDialer struct {
 	connect.Dialer
-	opened func()                                                         // before a writer is handed out
-	remove func(ctx context.Context, id recovery.SegmentID, unsaved bool) // before a segment is let go
+	opened func()                                                         // called before a writer is returned
+	remove func(ctx context.Context, id recovery.SegmentID, unsaved bool) // called before each delete
 	force  func(next func() error) error
 
 	sent  []string             // commands, in order
 	saved []recovery.SegmentID // segments that were read
 }
 
-// watch has a station's writers watched.
-func (s *station) watch() *hands {
-	h := &hands{}
-	before := s.wrap
+func (s *testSite) spyOnWriter() *spyDialer {
+	h := &spyDialer{}
+	inner := s.wrap
 	s.wrap = func(d connect.Dialer) connect.Dialer {
-		if before != nil {
-			d = before(d)
+		if inner != nil {
+			d = inner(d)
 		}
 		h.Dialer = d
 		return h
@@ -34,7 +33,7 @@ func (s *station) watch() *hands {
 	return h
 }
 
-func (h *hands) Writer(ctx context.Context) (connect.Writer, error) {
+func (h *spyDialer) Writer(ctx context.Context) (connect.Writer, error) {
 	if h.opened != nil {
 		h.opened()
 	}
@@ -42,35 +41,35 @@ func (h *hands) Writer(ctx context.Context) (connect.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return watchedWriter{writer, h}, nil
+	return spyWriter{writer, h}, nil
 }
 
-type watchedWriter struct {
+type spyWriter struct {
 	connect.Writer
-	hands *hands
+	spy *spyDialer
 }
 
-func (w watchedWriter) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
-	w.hands.sent = append(w.hands.sent, c.Text)
+func (w spyWriter) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+	w.spy.sent = append(w.spy.sent, c.Text)
 	return w.Writer.Do(ctx, c)
 }
 
-func (w watchedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
-	if w.hands.remove != nil {
-		w.hands.remove(ctx, r.Segment, r.Unsaved)
+func (w spyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+	if w.spy.remove != nil {
+		w.spy.remove(ctx, r.Segment, r.Unsaved)
 	}
 	return w.Writer.Remove(ctx, r)
 }
 
-func (w watchedWriter) Force(ctx context.Context) error {
+func (w spyWriter) Force(ctx context.Context) error {
 	next := func() error { return w.Writer.Force(ctx) }
-	if w.hands.force == nil {
+	if w.spy.force == nil {
 		return next()
 	}
-	return w.hands.force(next)
+	return w.spy.force(next)
 }
 
-func (w watchedWriter) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
-	w.hands.saved = append(w.hands.saved, id)
+func (w spyWriter) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
+	w.spy.saved = append(w.spy.saved, id)
 	return w.Writer.Save(ctx, id, store)
 }

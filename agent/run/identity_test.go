@@ -15,21 +15,21 @@ func (s *extentSite) restartLog() {
 
 // Earlier versions archived an extent again after each restart.
 func TestRestoreMergesCopiesOfOneLog(t *testing.T) {
-	s := archived(t)
+	s := newArchivedSite(t)
 	s.restartLog()
 	body, err := os.ReadFile(s.path(110))
 	s.must(err)
-	s.put(s.look(), "earlier", 110, body)
+	s.storeCopy(s.takeSnapshot(), "earlier", 110, body)
 	s.must(os.Remove(s.path(110)))
 	list, err := s.restoreFor(connect.Apply, 0, "S0000109.LOG..S0000110.LOG")
-	if got := restoredNumbers(list); err != nil || got != "110 done, 109 skipped" {
+	if got := formatRestored(list); err != nil || got != "110 done, 109 skipped" {
 		t.Errorf("%s, %v", got, err)
 	}
 }
 
 func TestRestoreFromOtherLogNeedsChecksum(t *testing.T) {
-	s := archived(t)
-	checksum := s.contents(110, 110)[110]
+	s := newArchivedSite(t)
+	checksum := s.extentChecksums(110, 110)[110]
 	s.change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-11_11.11.11" })
 	s.must(os.Remove(s.path(110)))
 	for _, argument := range []string{"S0000110.LOG", "S0000109.LOG..S0000111.LOG"} {
@@ -38,20 +38,20 @@ func TestRestoreFromOtherLogNeedsChecksum(t *testing.T) {
 		}
 	}
 	list, err := s.restoreFor(connect.Apply, 0, "S0000110.LOG@"+checksum[:minChecksumDigits])
-	if got := restoredNumbers(list); err != nil || got != "110 done" {
+	if got := formatRestored(list); err != nil || got != "110 done" {
 		t.Errorf("%s, %v", got, err)
 	}
 	s.must(errors.Join(os.Remove(s.path(110)), os.Remove(s.path(111))))
 	list, err = s.restoreFor(connect.Apply, 0, "S0000110.LOG@"+checksum+"..S0000111.LOG")
-	if got := restoredNumbers(list); err != nil || got != "111 done, 110 done" {
+	if got := formatRestored(list); err != nil || got != "111 done, 110 done" {
 		t.Errorf("range: %s, %v", got, err)
 	}
 }
 
 func TestDamagedCopyIsReplacedAfterRestart(t *testing.T) {
-	manyProcesses(t)
-	s := archived(t)
-	s.flip(105)
+	skipProcessesIfShort(t)
+	s := newArchivedSite(t)
+	s.corruptCopy(105)
 	s.apply("fast-startup") // marks the copy as damaged
 	s.restartLog()
 	s.apply("fast-startup")
@@ -63,19 +63,19 @@ func TestDamagedCopyIsReplacedAfterRestart(t *testing.T) {
 // Without a restart, extents that differ from their copies are damaged, and the
 // copies remain valid.
 func TestDamagedExtentsAreNotAReset(t *testing.T) {
-	s := newExtents(t, longMedia())
+	s := newExtentSite(t, mediaOldest())
 	s.restartLog() // so that it reports a log start
-	by, seen := s.run(connect.Plan, "fast-startup").Run.ID, s.look()
+	by, seen := s.run(connect.Plan, "fast-startup").Run.ID, s.takeSnapshot()
 	for _, n := range []int{110, 111} {
 		body, err := os.ReadFile(s.path(n))
 		s.must(err)
-		s.put(seen, by, n, body)
+		s.storeCopy(seen, by, n, body)
 		s.must(os.WriteFile(s.path(n), make([]byte, len(body)), 0o600))
 	}
-	s.stays(s.apply("fast-startup"), 100, "has not restarted")
+	s.checkRetained(s.apply("fast-startup"), 100, "has not restarted")
 	s.must(errors.Join(os.Remove(s.path(110)), os.Remove(s.path(111))))
 	list, err := s.restoreFor(connect.Apply, 0, "S0000110.LOG..S0000111.LOG")
-	if got := restoredNumbers(list); err != nil || got != "111 done, 110 done" {
+	if got := formatRestored(list); err != nil || got != "111 done, 110 done" {
 		t.Errorf("%s, %v", got, err)
 	}
 }

@@ -9,24 +9,24 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A run that is ended while a command is under way hears what became of it, and
-// does nothing more: what waited for it is skipped.
-func TestInterruptedBehindACommand(t *testing.T) {
-	s := ready(t)
+// A run that is interrupted during a command records its result and skips the remaining
+// actions.
+func TestInterruptedDuringCommand(t *testing.T) {
+	s := newReadySite(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	plugin := newCommander(changeReceiver)
-	plugin.first = true
-	plugin.says = func(int) (plugins.Result, error) {
+	plugin := newCommandPlugin(changeReceiver)
+	plugin.blocksDeletes = true
+	plugin.confirm = func(int) (plugins.Result, error) {
 		cancel()
 		return plugins.Result{State: plugins.Done, Evidence: "attached"}, nil
 	}
 	s.plugin = plugin
 	before := len(s.receivers())
-	record, err := Run(ctx, s.order(connect.Apply, "unsaved"))
-	if !errors.Is(err, context.Canceled) || record.Run.Outcome != Interrupted {
-		t.Errorf("%v, %s", err, record.Run.Outcome)
+	rec, err := Run(ctx, s.options(connect.Apply, "unsaved"))
+	if !errors.Is(err, context.Canceled) || rec.Run.Outcome != Interrupted {
+		t.Errorf("%v, %s", err, rec.Run.Outcome)
 	}
-	for i, a := range record.Targets[0].Actions {
+	for i, a := range rec.Targets[0].Actions {
 		if want := map[bool]string{true: "done", false: "skipped"}[i == 0]; a.Outcome != want {
 			t.Errorf("%s %s is %s, want %s", a.Kind, a.ID, a.Outcome, want)
 		}
@@ -36,15 +36,15 @@ func TestInterruptedBehindACommand(t *testing.T) {
 	}
 }
 
-// What was refused was not done: the plugin is not asked, and could say that it
-// was.
-func TestRefusedIsNotConfirmed(t *testing.T) {
-	s := ready(t)
-	plugin := newCommander(noSuchJournal)
-	plugin.says = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "surely"}, nil }
+// The plugin is not asked about a command that the system rejected, so it cannot claim
+// success.
+func TestRejectedCommandIsNotConfirmed(t *testing.T) {
+	s := newReadySite(t)
+	plugin := newCommandPlugin(noSuchJournal)
+	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "surely"}, nil }
 	s.plugin = plugin
-	record := s.run(connect.Apply, "unsaved")
-	if got := record.Targets[0].Actions[0]; got.Outcome != "failed" || *plugin.asked != 0 {
-		t.Errorf("%s, asked %d times: %s", got.Outcome, *plugin.asked, got.Evidence)
+	rec := s.run(connect.Apply, "unsaved")
+	if got := rec.Targets[0].Actions[0]; got.Outcome != "failed" || *plugin.confirmCalls != 0 {
+		t.Errorf("%s, asked %d times: %s", got.Outcome, *plugin.confirmCalls, got.Evidence)
 	}
 }

@@ -17,10 +17,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A plan is never written over another file, also by one of several who write
-// it at once.
-func TestWriteKeptTakesNoName(t *testing.T) {
-	k := keptOn(t, keptLog{from: 1, to: 9, restart: 8, media: 5})
+func TestConcurrentWritesDoNotOverwrite(t *testing.T) {
+	k := planFor(t, Journal{From: 1, To: 9, Restart: 8, Media: 5})
 	dir := t.TempDir()
 	path := filepath.Join(dir, "friday.plan")
 	var wrote atomic.Int32
@@ -38,23 +36,23 @@ func TestWriteKeptTakesNoName(t *testing.T) {
 	group.Wait()
 	entries, err := os.ReadDir(dir)
 	if err != nil || wrote.Load() != 1 || len(entries) != 1 {
-		t.Errorf("%d wrote it, the folder holds %v, %v", wrote.Load(), entries, err)
+		t.Errorf("%d writes succeeded, the directory contains %v, %v", wrote.Load(), entries, err)
 	}
 	if _, err := ReadKept(path); err != nil {
 		t.Error(err)
 	}
 }
 
-func TestFilesThatAreNoPlans(t *testing.T) {
+func TestReadWriteErrors(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := ReadKept(filepath.Join(dir, "none")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("none: %v", err)
 	}
 	if _, err := ReadKept(dir); err == nil {
-		t.Error("a folder was read")
+		t.Error("a directory was read")
 	}
-	if err := WriteKept(filepath.Join(dir, "none", "plan"), keptOn(t, keptLog{from: 1, to: 3, restart: 3, media: 2})); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("into no folder: %v", err)
+	if err := WriteKept(filepath.Join(dir, "none", "plan"), planFor(t, Journal{From: 1, To: 3, Restart: 3, Media: 2})); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("missing directory: %v", err)
 	}
 	large := filepath.Join(dir, "large")
 	f, err := os.Create(large)
@@ -64,40 +62,40 @@ func TestFilesThatAreNoPlans(t *testing.T) {
 	if err := errors.Join(f.Truncate(maxFileSize+1), f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ReadKept(large); !errors.Is(err, ErrNotAPlan) || !strings.Contains(err.Error(), "more than") {
+	if _, err := ReadKept(large); !errors.Is(err, ErrNotAPlan) || !strings.Contains(err.Error(), "larger than") {
 		t.Errorf("large: %v", err)
 	}
 }
 
-// crashing is a disk that forgets what was not synced. It has no second names:
-// there a link takes the first name away, which its maker is about to do.
-type crashing struct{ *crashtest.Disk }
+// crashDisk adds Link to a disk that loses unsynced data. The disk has no hard links, so
+// Link renames; the caller removes the old name anyway.
+type crashDisk struct{ *crashtest.Disk }
 
-func (c crashing) Link(from, to string) error {
+func (c crashDisk) Link(from, to string) error {
 	if _, err := c.Contents(to); err == nil {
 		return fs.ErrExist
 	}
 	return c.Rename(from, to)
 }
 
-func (c crashing) Remove(name string) error {
+func (c crashDisk) Remove(name string) error {
 	if err := c.Disk.Remove(name); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
-// After a loss of power at every operation the plan is whole or not there, and
-// one that was acknowledged is there.
-func TestWriteKeptSurvivesACrashAnywhere(t *testing.T) {
-	k := keptOn(t, keptLog{from: 1, to: 9, restart: 8, media: 5})
-	text := keptText(t, k)
+// After a power failure at any operation the plan is complete or absent, and it exists if
+// the write succeeded.
+func TestWriteSurvivesCrash(t *testing.T) {
+	k := planFor(t, Journal{From: 1, To: 9, Restart: 8, Media: 5})
+	text := planText(t, k)
 	done := false
 	for stop := 0; !done; stop++ {
 		for seed := range 9 {
 			d := crashtest.New()
 			d.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
-			err := writeFile(crashing{d}, "friday.plan", k)
+			err := writeFile(crashDisk{d}, "friday.plan", k)
 			d.Fault(nil)
 			switch r := rand.New(rand.NewPCG(uint64(seed), 4)); seed % 3 {
 			case 0:
@@ -107,16 +105,16 @@ func TestWriteKeptSurvivesACrashAnywhere(t *testing.T) {
 			default:
 				d.CrashScattered(r)
 			}
-			got, missing := fsys.ReadAll(d, "friday.plan")
+			got, readErr := fsys.ReadAll(d, "friday.plan")
 			switch {
-			case missing == nil && !bytes.Equal(got, text):
+			case readErr == nil && !bytes.Equal(got, text):
 				t.Fatalf("stopped at operation %d: %d bytes of %d", stop, len(got), len(text))
-			case missing != nil && !errors.Is(missing, fs.ErrNotExist):
-				t.Fatal(missing)
-			case missing != nil && err == nil:
+			case readErr != nil && !errors.Is(readErr, fs.ErrNotExist):
+				t.Fatal(readErr)
+			case readErr != nil && err == nil:
 				t.Fatalf("stopped at operation %d: acknowledged and lost", stop)
-			case missing != nil:
-				if err := writeFile(crashing{d}, "friday.plan", k); err != nil {
+			case readErr != nil:
+				if err := writeFile(crashDisk{d}, "friday.plan", k); err != nil {
 					t.Fatalf("stopped at operation %d, and again: %v", stop, err)
 				}
 			}
@@ -125,8 +123,8 @@ func TestWriteKeptSurvivesACrashAnywhere(t *testing.T) {
 	}
 }
 
-func FuzzReadKept(f *testing.F) {
-	k, err := KeepPlan(keptMade, "host1", []KeptTask{savedTask(keptJob(), journalPlugin, planOn(keptLog{from: 1, to: 5, restart: 4, media: 3}.inventory()))})
+func FuzzParse(f *testing.F) {
+	k, err := KeepPlan(ObservedAt, "host1", []KeptTask{savedTask(testJob(), journalPluginRecord, DeletePlan(Journal{From: 1, To: 5, Restart: 4, Media: 3}.Inventory()))})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -148,12 +146,12 @@ func FuzzReadKept(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var was, is bytes.Buffer
-		if err := errors.Join(json.Compact(&was, text), json.Compact(&is, again)); err != nil || !bytes.Equal(was.Bytes(), is.Bytes()) {
+		var input, output bytes.Buffer
+		if err := errors.Join(json.Compact(&input, text), json.Compact(&output, again)); err != nil || !bytes.Equal(input.Bytes(), output.Bytes()) {
 			t.Errorf("%q was read, which is written as %q: %v", text, again, err)
 		}
 		for _, task := range read.Tasks {
-			_ = read.Check(read.Made, task, Present{}) // whatever the plan says, it is weighed without a panic
+			_ = read.Check(read.Made, task, Present{}) // must not panic
 		}
 	})
 }

@@ -12,58 +12,61 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-var keptMade = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+var ObservedAt = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
-var journalPlugin = record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}
+var journalPluginRecord = record.Plugin{Name: "journal", Version: "1.0.0", SHA256: "5f1e"}
 
-// keptLog is the log of ORDERS: receivers by number, and the marks in them.
-type keptLog struct {
-	from, to       int // on the system; to is attached
-	restart, media int
+// Journal describes the journal of queue manager ORDERS by receiver numbers.
+type Journal struct {
+	From, To int // the receivers on the system; To is attached
+	// the receivers that hold the recovery points
+	Restart, Media int
 }
 
-func receiverName(n int) string { return fmt.Sprintf("AMQA%06d", n) }
+// ReceiverName returns the name of receiver n.
+func ReceiverName(n int) string { return fmt.Sprintf("AMQA%06d", n) }
 
-func receiverID(n int) recovery.SegmentID {
-	return recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: receiverName(n)}
+// ReceiverID returns the ID of receiver n.
+func ReceiverID(n int) recovery.SegmentID {
+	return recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: ReceiverName(n)}
 }
 
-// oldest is the oldest receiver in the line: the first on the system, or one
-// that is gone and that a mark names.
-func (l keptLog) oldest() int { return min(l.from, l.restart, l.media) }
+// Oldest returns the oldest receiver that is on the system or holds a recovery point.
+func (j Journal) Oldest() int { return min(j.From, j.Restart, j.Media) }
 
-// inventory gives the log as core/observe would.
-func (l keptLog) inventory() recovery.Inventory {
-	inv := recovery.Inventory{QueueManager: "ORDERS", Incarnation: "QMORDERS/AMQAJRN", Observed: keptMade, Ordered: true}
-	for n := l.oldest(); n <= l.to; n++ {
-		p := recovery.Position(n - l.oldest() + 1)
-		s := recovery.Segment{ID: receiverID(n), From: p, To: p, Bytes: 100, State: recovery.Saved, Fingerprint: fmt.Sprintf("attached %d detached %d", n, n+1)}
+// Inventory returns the journal as it would be observed.
+func (j Journal) Inventory() recovery.Inventory {
+	inv := recovery.Inventory{QueueManager: "ORDERS", Incarnation: "QMORDERS/AMQAJRN", Observed: ObservedAt, Ordered: true}
+	for n := j.Oldest(); n <= j.To; n++ {
+		p := recovery.Position(n - j.Oldest() + 1)
+		s := recovery.Segment{ID: ReceiverID(n), From: p, To: p, Bytes: 100, State: recovery.Saved, Fingerprint: fmt.Sprintf("attached %d detached %d", n, n+1)}
 		switch {
-		case n < l.from:
+		case n < j.From:
 			s.State, s.Bytes, s.Fingerprint = recovery.Absent, 0, ""
-		case n == l.to:
+		case n == j.To:
 			s.State, s.Fingerprint = recovery.Current, fmt.Sprintf("attached %d detached ", n)
 		}
 		inv.Segments = append(inv.Segments, s)
 	}
-	inv.Needs = []recovery.Need{l.need(recovery.Restart, "AMQ7460", l.restart), l.need(recovery.Media, "AMQ7462", l.media)}
+	inv.Needs = []recovery.Need{j.requiredRange(recovery.Restart, "AMQ7460", j.Restart), j.requiredRange(recovery.Media, "AMQ7462", j.Media)}
 	return inv
 }
 
-func (l keptLog) need(kind recovery.NeedKind, message string, n int) recovery.Need {
-	entry := keptEntry(n, 0)
-	return recovery.Need{Kind: kind, From: recovery.Position(n - l.oldest() + 1), Name: receiverName(n), Entry: entry, Source: message + " " + entry}
+func (j Journal) requiredRange(kind recovery.NeedKind, message string, n int) recovery.Need {
+	entry := EntryTime(n, 0)
+	return recovery.Need{Kind: kind, From: recovery.Position(n - j.Oldest() + 1), Name: ReceiverName(n), Entry: entry, Source: message + " " + entry}
 }
 
-// keptEntry is the time of an entry in a receiver: one begins every minute.
-func keptEntry(n, second int) string {
+// EntryTime returns the time of an entry in receiver n. A receiver is attached every
+// minute.
+func EntryTime(n, second int) string {
 	return time.Date(2026, 5, 27, 0, n, second, 0, time.UTC).Format("2006-01-02 15:04:05")
 }
 
-// planOn deletes what no recovery needs, saved or not.
-func planOn(inv recovery.Inventory) plugins.Plan {
-	promise := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-	plan := plugins.Plan{Decision: recovery.Decide([]recovery.Inventory{inv}, promise)}
+// DeletePlan returns a plan that deletes all receivers that no recovery requires.
+func DeletePlan(inv recovery.Inventory) plugins.Plan {
+	rule := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+	plan := plugins.Plan{Decision: recovery.Decide([]recovery.Inventory{inv}, rule)}
 	for i, v := range plan.Decision.Managers[0].Verdicts {
 		if s := inv.Segments[i]; v.Kind.Goes() {
 			plan.Actions = append(plan.Actions, plugins.Action{
@@ -75,7 +78,7 @@ func planOn(inv recovery.Inventory) plugins.Plan {
 	return plan
 }
 
-func keptJob() job {
+func testJob() job {
 	return job{
 		target: mq.Target{Name: "ORDERS", Platform: mq.IBMi},
 		policy: policies.Policy{Name: "conservative"},
@@ -83,24 +86,23 @@ func keptJob() job {
 	}
 }
 
-// keptOn gives the kept plan of a log.
-func keptOn(tb interface {
+func planFor(tb interface {
 	Helper()
 	Fatal(args ...any)
-}, l keptLog) Kept {
+}, l Journal) Kept {
 	tb.Helper()
-	k, err := KeepPlan(keptMade, "host1", []KeptTask{savedTask(keptJob(), journalPlugin, planOn(l.inventory()))})
+	k, err := KeepPlan(ObservedAt, "host1", []KeptTask{savedTask(testJob(), journalPluginRecord, DeletePlan(l.Inventory()))})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	return k
 }
 
-func presentOn(k Kept, inventories ...recovery.Inventory) Present {
-	return Present{PolicyDigest: k.Tasks[0].PolicyDigest, Plugin: journalPlugin, Inventories: inventories}
+func stateFor(k Kept, inventories ...recovery.Inventory) Present {
+	return Present{PolicyDigest: k.Tasks[0].PolicyDigest, Plugin: journalPluginRecord, Inventories: inventories}
 }
 
-func keptText(t *testing.T, k Kept) []byte {
+func planText(t *testing.T, k Kept) []byte {
 	t.Helper()
 	text, err := k.Text()
 	if err != nil {

@@ -11,59 +11,59 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// later is what is there when a plan is to be carried out: receivers are
-// numbers, and so the oracle knows their order without any chain.
-type later struct {
-	log     keptLog
-	changed map[int]bool // receivers that are others of their name
-	lacks   string       // restart or media: that mark is not known; orders: nothing is
-	other   string       // policy, plugin, journal: it is another one
-	after   time.Duration
+// laterState models the state when a plan is applied. Receivers are numbers, so the model
+// knows their order.
+type laterState struct {
+	log      Journal
+	changed  map[int]bool // receivers with a new fingerprint
+	lacks    string       // the missing data: "restart", "media" or "orders" (everything)
+	replaced string       // what was replaced: "policy", "plugin" or "journal"
+	after    time.Duration
 }
 
-func drawLog(t *rapid.T, label string) keptLog {
+func drawLog(t *rapid.T, label string) Journal {
 	to := rapid.IntRange(1, 14).Draw(t, label+" newest")
-	return keptLog{
-		from: rapid.IntRange(1, to).Draw(t, label+" oldest"), to: to,
-		restart: rapid.IntRange(1, to).Draw(t, label+" restart"), media: rapid.IntRange(1, to).Draw(t, label+" media"),
+	return Journal{
+		From: rapid.IntRange(1, to).Draw(t, label+" oldest"), To: to,
+		Restart: rapid.IntRange(1, to).Draw(t, label+" restart"), Media: rapid.IntRange(1, to).Draw(t, label+" media"),
 	}
 }
 
-func drawLater(t *rapid.T, before keptLog) later {
-	l := later{log: before, changed: map[int]bool{}}
+func drawLater(t *rapid.T, before Journal) laterState {
+	l := laterState{log: before, changed: map[int]bool{}}
 	if rapid.Bool().Draw(t, "anything") {
 		l.log = drawLog(t, "later")
-	} else { // a life that goes on
-		l.log.to += rapid.IntRange(0, 4).Draw(t, "attached")
-		l.log.restart = rapid.IntRange(before.restart, l.log.to).Draw(t, "restart moved")
-		l.log.media = rapid.IntRange(before.media, l.log.to).Draw(t, "media moved")
+	} else { // normal operation
+		l.log.To += rapid.IntRange(0, 4).Draw(t, "attached")
+		l.log.Restart = rapid.IntRange(before.Restart, l.log.To).Draw(t, "restart moved")
+		l.log.Media = rapid.IntRange(before.Media, l.log.To).Draw(t, "media moved")
 	}
-	seldom := func(label string, of ...string) string {
+	rarely := func(label string, of ...string) string {
 		if rapid.IntRange(0, 9).Draw(t, label+"?") > 0 {
 			return ""
 		}
 		return rapid.SampledFrom(of).Draw(t, label)
 	}
-	l.lacks = seldom("lacks", "restart", "media", "orders")
-	l.other = seldom("other", "policy", "plugin", "journal")
-	if seldom("changed", "one") != "" {
-		l.changed[rapid.IntRange(1, l.log.to).Draw(t, "which")] = true
+	l.lacks = rarely("lacks", "restart", "media", "orders")
+	l.replaced = rarely("other", "policy", "plugin", "journal")
+	if rarely("changed", "one") != "" {
+		l.changed[rapid.IntRange(1, l.log.To).Draw(t, "which")] = true
 	}
 	l.after = time.Duration(rapid.IntRange(-2, 28*60).Draw(t, "minutes")) * time.Minute
 	return l
 }
 
-func (l later) present(k Kept) Present {
-	inv := l.log.inventory()
+func (l laterState) state(k Kept) Present {
+	inv := l.log.Inventory()
 	for i := range inv.Segments {
 		s := &inv.Segments[i]
-		if l.changed[l.log.oldest()+i] && s.State != recovery.Absent {
+		if l.changed[l.log.Oldest()+i] && s.State != recovery.Absent {
 			s.Fingerprint += " and again"
 		}
 	}
 	inv.Needs = slices.DeleteFunc(inv.Needs, func(n recovery.Need) bool { return n.Kind.String() == l.lacks })
-	p := presentOn(k, inv)
-	switch l.other {
+	p := stateFor(k, inv)
+	switch l.replaced {
 	case "policy":
 		p.PolicyDigest += "0"
 	case "plugin":
@@ -77,67 +77,65 @@ func (l later) present(k Kept) Present {
 	return p
 }
 
-// reasons gives all that speak against a plan that was made on a log and
-// deletes some of its receivers.
-func (l later) reasons(before keptLog, deletes []int) []PlanReason {
+// reasons returns every reason to reject a plan that was made on before and deletes the
+// given receivers.
+func (l laterState) reasons(before Journal, deletes []int) []PlanReason {
 	var list []PlanReason
 	add := func(reason PlanReason, holds bool) {
 		if holds {
 			list = append(list, reason)
 		}
 	}
-	on := func(n int) bool { return l.lacks != "orders" && n >= l.log.from && n <= l.log.to }
+	exists := func(n int) bool { return l.lacks != "orders" && n >= l.log.From && n <= l.log.To }
 	add(TooOld, l.after > 24*time.Hour || l.after < -time.Minute)
 	add(TargetUnknown, l.lacks == "orders")
-	add(PolicyDiffers, l.other == "policy")
-	add(PluginDiffers, l.other == "plugin")
-	add(IncarnationChanged, l.other == "journal")
-	add(PointRegressed, l.lacks == "restart" || l.lacks == "media" || l.back(before, before.restart, l.log.restart) || l.back(before, before.media, l.log.media))
-	add(SegmentMissing, slices.ContainsFunc(deletes, func(n int) bool { return !on(n) }))
+	add(PolicyDiffers, l.replaced == "policy")
+	add(PluginDiffers, l.replaced == "plugin")
+	add(IncarnationChanged, l.replaced == "journal")
+	add(PointRegressed, l.lacks == "restart" || l.lacks == "media" || l.mayHaveRegressed(before, before.Restart, l.log.Restart) || l.mayHaveRegressed(before, before.Media, l.log.Media))
+	add(SegmentMissing, slices.ContainsFunc(deletes, func(n int) bool { return !exists(n) }))
 	add(SegmentChanged, slices.ContainsFunc(deletes, func(n int) bool {
-		// The attached one of then may be detached now, and the other way
-		// round: another fingerprint.
-		return on(n) && (l.changed[n] || (n == before.to) != (n == l.log.to))
+		// A receiver's fingerprint changes when it is detached.
+		return exists(n) && (l.changed[n] || (n == before.To) != (n == l.log.To))
 	}))
 	return list
 }
 
-// back tells whether a mark went back, or whether that can't be told: its
-// receiver is not in the line any more, the new one was not in it then, and
-// none of those that were comes before it.
-func (l later) back(before keptLog, was, is int) bool {
-	if is < was {
+// mayHaveRegressed reports whether a recovery point moved back or cannot be compared: its
+// old receiver is no longer listed, its new one was not in the plan, and no receiver of
+// the plan precedes the new one.
+func (l laterState) mayHaveRegressed(before Journal, saved, fresh int) bool {
+	if fresh < saved {
 		return true
 	}
-	inLine := func(n int) bool { return n >= min(before.restart, before.media) && n <= before.to }
-	inFresh := func(n int) bool { return n >= l.log.oldest() && n <= l.log.to }
-	told := inFresh(was) || inLine(is)
-	for n := 1; n < is; n++ {
-		told = told || inLine(n) && inFresh(n)
+	inPlan := func(n int) bool { return n >= min(before.Restart, before.Media) && n <= before.To }
+	inFresh := func(n int) bool { return n >= l.log.Oldest() && n <= l.log.To }
+	told := inFresh(saved) || inPlan(fresh)
+	for n := 1; n < fresh; n++ {
+		told = told || inPlan(n) && inFresh(n)
 	}
 	return !told
 }
 
-// A kept plan is refused exactly when one of the listed reasons holds, and the
-// reason it gives is one of them.
-func TestKeptModel(t *testing.T) {
+// A plan is rejected exactly when the model has a reason, and with one of those reasons.
+func TestCheckAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		before := drawLog(t, "planned")
-		k := keptOn(t, before)
+		k := planFor(t, before)
 		var deletes []int
-		for n := before.from; n <= before.to; n++ {
-			if slices.ContainsFunc(k.Tasks[0].Actions, func(a KeptAction) bool { return a.Segment.Name == receiverName(n) }) {
+		for n := before.From; n <= before.To; n++ {
+			if slices.ContainsFunc(k.Tasks[0].Actions, func(a KeptAction) bool { return a.Segment.Name == ReceiverName(n) }) {
 				deletes = append(deletes, n)
 			}
 		}
 		now := drawLater(t, before)
-		err := k.Check(keptMade.Add(now.after), k.Tasks[0], now.present(k))
+		err := k.Check(ObservedAt.Add(now.after), k.Tasks[0], now.state(k))
 		want := now.reasons(before, deletes)
-		var refused *PlanRefused
+		var rejected *PlanRefused
 		switch {
 		case err == nil && len(want) > 0:
 			t.Fatalf("planned on %+v, then %+v: accepted, though %v", before, now, want)
-		case err != nil && (!errors.As(err, &refused) || !slices.Contains(want, refused.Reason)):
+		case err != nil && (!errors.As(err, &rejected) || !slices.Contains(want, rejected.Reason)):
 			t.Fatalf("planned on %+v, then %+v: %v, want one of %v", before, now, err, want)
 		}
 	})

@@ -17,26 +17,25 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-var updateKept = flag.Bool("update", false, "write the golden files anew")
+var updateGolden = flag.Bool("update", false, "update the golden files")
 
-// The file is read by people who approve it: golden, so that a change of it is
-// seen.
-func TestKeptText(t *testing.T) {
-	inv := keptLog{from: 5, to: 9, restart: 8, media: 7}.inventory()
+// Operators review this file, so any change to its format should be deliberate.
+func TestSavedPlanGolden(t *testing.T) {
+	inv := Journal{From: 5, To: 9, Restart: 8, Media: 7}.Inventory()
 	inv.Segments[0].State = recovery.Online
-	plan := planOn(inv)
+	plan := DeletePlan(inv)
 	plan.Actions = append([]plugins.Action{{
 		ID: "change", QueueManager: "ORDERS", Kind: plugins.KindCommand, Object: "QMORDERS/AMQAJRN", Reason: "a new receiver <first>",
 		Command: plugins.Command{Language: "CL", QueueManager: "ORDERS", Text: "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"},
 	}}, plan.Actions...)
 	plan.Actions[1].After = []string{"change"}
-	k, err := KeepPlan(keptMade, "host1", []KeptTask{savedTask(keptJob(), journalPlugin, plan)})
+	k, err := KeepPlan(ObservedAt, "host1", []KeptTask{savedTask(testJob(), journalPluginRecord, plan)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := keptText(t, k)
+	got := planText(t, k)
 	golden := filepath.Join("testdata", "kept.golden")
-	if *updateKept {
+	if *updateGolden {
 		if err := os.WriteFile(golden, got, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -50,8 +49,8 @@ func TestKeptText(t *testing.T) {
 	}
 }
 
-func TestKeptIsReadBack(t *testing.T) {
-	k := keptOn(t, keptLog{from: 1, to: 9, restart: 8, media: 5})
+func TestWriteAndRead(t *testing.T) {
+	k := planFor(t, Journal{From: 1, To: 9, Restart: 8, Media: 5})
 	path := filepath.Join(t.TempDir(), "friday.plan")
 	if err := WriteKept(path, k); err != nil {
 		t.Fatal(err)
@@ -71,12 +70,12 @@ func TestKeptIsReadBack(t *testing.T) {
 		t.Errorf("%v, %+v", ok, task)
 	}
 	if _, ok := read.Find("conservative", "receivers", "PAYROLL"); ok {
-		t.Error("found what is not in it")
+		t.Error("found a task that is not in the plan")
 	}
 }
 
-// Every field of an action comes back, those that are added later too.
-func TestKeptActionIsWhole(t *testing.T) {
+// The test uses reflection so that it covers fields that are added later.
+func TestActionRoundTrip(t *testing.T) {
 	var a plugins.Action
 	fill(t, reflect.ValueOf(&a).Elem())
 	a.Kind = plugins.KindDelete
@@ -85,7 +84,7 @@ func TestKeptActionIsWhole(t *testing.T) {
 	}
 }
 
-// fill gives every field a value.
+// fill sets every field to a non-zero value.
 func fill(t *testing.T, v reflect.Value) {
 	t.Helper()
 	switch v.Kind() {
@@ -105,47 +104,46 @@ func fill(t *testing.T, v reflect.Value) {
 	}
 }
 
-func TestKeepPlanRefuses(t *testing.T) {
-	good := func() KeptTask { return keptOn(t, keptLog{from: 1, to: 9, restart: 8, media: 5}).Tasks[0] }
-	for says, change := range map[string]func(*KeptTask){
-		"plugin's SHA-256 is not named":      func(k *KeptTask) { k.Plugin.SHA256 = "" },
-		"target is not named":                func(k *KeptTask) { k.Target = "" },
-		"has no ID or stands twice":          func(k *KeptTask) { k.Actions[1].ID = k.Actions[0].ID },
-		`after "none", which is not in`:      func(k *KeptTask) { k.Actions[0].After = []string{"none"} },
-		`kind "sweep" is not known`:          func(k *KeptTask) { k.Actions[0].Kind = "sweep" },
-		"it names no segment":                func(k *KeptTask) { k.Actions[0].Segment.Name = "" },
-		"has no fingerprint":                 func(k *KeptTask) { k.Actions[0].Fingerprint = "" },
-		"nothing is known of PAYROLL":        func(k *KeptTask) { k.Actions[0].Segment.QueueManager = "PAYROLL" },
-		"has no name or stands twice":        func(k *KeptTask) { k.Managers = append(k.Managers, k.Managers[0]) },
-		"lies behind the newest segment":     func(k *KeptTask) { k.Managers[0].Points[0].Position = 5 },
-		"AMQA000005 stands twice":            func(k *KeptTask) { k.Managers[0].Segments[1] = k.Managers[0].Segments[0] },
-		"a name or a text in it is not UTF-": func(k *KeptTask) { k.Actions[0].Segment.Name = "AMQA\xff" },
+func TestNewRejectsInvalidTasks(t *testing.T) {
+	good := func() KeptTask { return planFor(t, Journal{From: 1, To: 9, Restart: 8, Media: 5}).Tasks[0] }
+	for want, change := range map[string]func(*KeptTask){
+		"plugin's SHA-256 is missing":                            func(k *KeptTask) { k.Plugin.SHA256 = "" },
+		"target is missing":                                      func(k *KeptTask) { k.Target = "" },
+		"action ID \"delete-AMQA000001\" is empty or duplicated": func(k *KeptTask) { k.Actions[1].ID = k.Actions[0].ID },
+		`depends on "none", which is not in`:                     func(k *KeptTask) { k.Actions[0].After = []string{"none"} },
+		`unknown kind "sweep"`:                                   func(k *KeptTask) { k.Actions[0].Kind = "sweep" },
+		"the segment name is missing":                            func(k *KeptTask) { k.Actions[0].Segment.Name = "" },
+		"has no fingerprint":                                     func(k *KeptTask) { k.Actions[0].Fingerprint = "" },
+		"no state for PAYROLL":                                   func(k *KeptTask) { k.Actions[0].Segment.QueueManager = "PAYROLL" },
+		"name \"ORDERS\" is empty or duplicated":                 func(k *KeptTask) { k.Managers = append(k.Managers, k.Managers[0]) },
+		"is beyond the newest segment":                           func(k *KeptTask) { k.Managers[0].Points[0].Position = 5 },
+		"AMQA000005 is listed twice":                             func(k *KeptTask) { k.Managers[0].Segments[1] = k.Managers[0].Segments[0] },
+		"not valid UTF-8":                                        func(k *KeptTask) { k.Actions[0].Segment.Name = "AMQA\xff" },
 	} {
 		task := good()
 		change(&task)
-		if _, err := KeepPlan(keptMade, "host1", []KeptTask{task}); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v, want %q", err, says)
+		if _, err := KeepPlan(ObservedAt, "host1", []KeptTask{task}); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
 		}
 	}
-	for says, err := range map[string]error{
-		"stands twice in it": second(KeepPlan(keptMade, "host1", []KeptTask{good(), good()})),
-		"it holds no task":   second(KeepPlan(keptMade, "host1", nil)),
-		"when it was made":   second(KeepPlan(time.Time{}, "host1", []KeptTask{good()})),
+	for want, err := range map[string]error{
+		"on ORDERS is listed twice": errorOf(KeepPlan(ObservedAt, "host1", []KeptTask{good(), good()})),
+		"it has no tasks":           errorOf(KeepPlan(ObservedAt, "host1", nil)),
+		"creation time is missing":  errorOf(KeepPlan(time.Time{}, "host1", []KeptTask{good()})),
 	} {
-		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v, want %q", err, says)
+		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
 		}
 	}
 }
 
-func second[T any](_ T, err error) error { return err }
+func errorOf[T any](_ T, err error) error { return err }
 
-// An edit after the plan was made shows, and so does what was put behind it;
-// white space does not matter.
-func TestEditedPlan(t *testing.T) {
-	text := keptText(t, keptOn(t, keptLog{from: 1, to: 9, restart: 8, media: 5}))
-	edit := func(old, now string) []byte {
-		edited := bytes.Replace(text, []byte(old), []byte(now), 1)
+// Any edit other than white space is detected.
+func TestParseRejectsModifiedPlan(t *testing.T) {
+	text := planText(t, planFor(t, Journal{From: 1, To: 9, Restart: 8, Media: 5}))
+	edit := func(old, replacement string) []byte {
+		edited := bytes.Replace(text, []byte(old), []byte(replacement), 1)
 		if bytes.Equal(edited, text) {
 			t.Fatalf("%q is not in the plan", old)
 		}
@@ -155,21 +153,21 @@ func TestEditedPlan(t *testing.T) {
 		text []byte
 		want error
 	}{
-		"as it is":            {text, nil},
-		"other white space":   {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n\t")), nil},
-		"another segment":     {edit(`"name": "AMQA000001"`, `"name": "AMQA000008"`), ErrModified},
-		"another digest":      {edit(`"id": "`, `"id": "0`), ErrModified},
-		"an action less":      {edit(`"delete-AMQA000001"`, `"delete-AMQA000009"`), ErrModified},
-		"a name given twice":  {edit(`"host": "host1"`, `"host": "host2", "host": "host1"`), ErrModified},
-		"a name in capitals":  {edit(`"host"`, `"HOST"`), ErrModified},
-		"a field more":        {edit(`"host": "host1"`, `"host": "host1", "force": true`), ErrNotAPlan},
-		"something behind it": {append(bytes.Clone(text), "{}"...), ErrNotAPlan},
-		"cut":                 {text[:len(text)-3], ErrNotAPlan},
-		"empty":               {nil, ErrNotAPlan},
-		"no plan":             {[]byte(`{"schema": ""}`), ErrNotAPlan},
-		"a list":              {[]byte(`[]`), ErrNotAPlan},
-		"a later version":     {edit("mqhk.plan/v1", "mqhk.plan/v2"), ErrVersion},
-		"a report":            {[]byte(`{"schema": "mqhk.report/v1"}`), ErrVersion},
+		"as it is":          {text, nil},
+		"other white space": {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n\t")), nil},
+		"another segment":   {edit(`"name": "AMQA000001"`, `"name": "AMQA000008"`), ErrModified},
+		"another digest":    {edit(`"id": "`, `"id": "0`), ErrModified},
+		"another action ID": {edit(`"delete-AMQA000001"`, `"delete-AMQA000009"`), ErrModified},
+		"duplicate key":     {edit(`"host": "host1"`, `"host": "host2", "host": "host1"`), ErrModified},
+		"upper-case key":    {edit(`"host"`, `"HOST"`), ErrModified},
+		"extra field":       {edit(`"host": "host1"`, `"host": "host1", "force": true`), ErrNotAPlan},
+		"trailing data":     {append(bytes.Clone(text), "{}"...), ErrNotAPlan},
+		"cut":               {text[:len(text)-3], ErrNotAPlan},
+		"empty":             {nil, ErrNotAPlan},
+		"no plan":           {[]byte(`{"schema": ""}`), ErrNotAPlan},
+		"a list":            {[]byte(`[]`), ErrNotAPlan},
+		"a later version":   {edit("mqhk.plan/v1", "mqhk.plan/v2"), ErrVersion},
+		"a report":          {[]byte(`{"schema": "mqhk.report/v1"}`), ErrVersion},
 	} {
 		if _, err := parse(test.text); !errors.Is(err, test.want) {
 			t.Errorf("%s: %v, want %v", name, err, test.want)

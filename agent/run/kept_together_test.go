@@ -10,52 +10,51 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 )
 
-// A kept plan of several tasks is carried out as a whole: while others have one
-// of them nothing of it is done, and it can be run later.
-func TestKeptPlanWaitsForAllOfIt(t *testing.T) {
-	s := ready(t)
+// While another agent has locked one task of a saved plan, none of it runs, and it can be
+// applied later.
+func TestSavedPlanNeedsAllLeases(t *testing.T) {
+	s := newReadySite(t)
 	both := func(mode connect.Mode) Order {
-		order := s.order(mode, "unsaved")
-		order.Policies = append(order.Policies, s.order(mode, "aggressive").Policies...)
+		order := s.options(mode, "unsaved")
+		order.Policies = append(order.Policies, s.options(mode, "aggressive").Policies...)
 		return order
 	}
-	_, kept, err := PlanToKeep(t.Context(), both(connect.Plan))
-	if err != nil || len(kept.Tasks) != 2 {
-		t.Fatalf("%d tasks: %v", len(kept.Tasks), err)
+	_, saved, err := PlanToKeep(t.Context(), both(connect.Plan))
+	if err != nil || len(saved.Tasks) != 2 {
+		t.Fatalf("%d tasks: %v", len(saved.Tasks), err)
 	}
 	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: "aggressive/receivers", By: "another", For: time.Hour})
 	s.must(err)
 	before := s.receivers()
 	order := both(connect.Apply)
-	order.Kept = &kept
-	if _, err := Run(t.Context(), order); err == nil || !strings.Contains(err.Error(), "the plan was not taken: aggressive/receivers") {
+	order.Kept = &saved
+	if _, err := Run(t.Context(), order); err == nil || !strings.Contains(err.Error(), "the plan was not applied: aggressive/receivers") {
 		t.Errorf("%v", err)
 	}
-	if taken, err := s.ledger.Taken(t.Context(), kept.ID); err != nil || taken || !slices.Equal(s.receivers(), before) {
+	if taken, err := s.ledger.Taken(t.Context(), saved.ID); err != nil || taken || !slices.Equal(s.receivers(), before) {
 		t.Errorf("taken %v, %v are left of %v: %v", taken, s.receivers(), before, err)
 	}
 	s.must(lease.Release(t.Context(), "done"))
 	order = both(connect.Apply)
-	order.Kept = &kept
-	record, err := Run(t.Context(), order)
-	if err != nil || len(s.receivers()) == len(before) || len(record.Run.Skipped) > 0 {
-		t.Errorf("later: %+v, %v", record.Run, err)
+	order.Kept = &saved
+	rec, err := Run(t.Context(), order)
+	if err != nil || len(s.receivers()) == len(before) || len(rec.Run.Skipped) > 0 {
+		t.Errorf("later: %+v, %v", rec.Run, err)
 	}
 }
 
-// A kept plan has no later rounds: what its plugin would plan then nobody has
-// approved.
-func TestKeptPlanIsOneRound(t *testing.T) {
-	s := ready(t)
+// A saved plan has no later rounds, because their actions would not have been approved.
+func TestSavedPlanHasOneRound(t *testing.T) {
+	s := newReadySite(t)
 	s.advance(20)
-	plugin := newCommander(recordImages)
+	plugin := newCommandPlugin(recordImages)
 	plugin.again = true
 	s.plugin = plugin
-	kept := s.keepPlan("unsaved")
-	*plugin.planned = nil
-	record, err := s.runKept(connect.Apply, "unsaved", kept)
+	saved := s.savePlan("unsaved")
+	*plugin.requests = nil
+	rec, err := s.runSaved(connect.Apply, "unsaved", saved)
 	s.must(err)
-	if record.Run.Outcome != Applied || len(*plugin.planned) != 0 || len(record.Targets[0].Actions) != len(kept.Tasks[0].Actions) {
-		t.Errorf("%s, planned %d times, %d actions of %d", record.Run.Outcome, len(*plugin.planned), len(record.Targets[0].Actions), len(kept.Tasks[0].Actions))
+	if rec.Run.Outcome != Applied || len(*plugin.requests) != 0 || len(rec.Targets[0].Actions) != len(saved.Tasks[0].Actions) {
+		t.Errorf("%s, planned %d times, %d actions of %d", rec.Run.Outcome, len(*plugin.requests), len(rec.Targets[0].Actions), len(saved.Tasks[0].Actions))
 	}
 }

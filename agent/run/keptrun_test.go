@@ -12,75 +12,74 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// keepPlan plans and puts the plan into a file and out again.
-func (s *station) keepPlan(policy string) Kept {
+// savePlan plans a policy, writes the plan to a file and reads it back.
+func (s *testSite) savePlan(policy string) Kept {
 	s.t.Helper()
-	_, kept, err := PlanToKeep(s.t.Context(), s.order(connect.Plan, policy))
+	_, saved, err := PlanToKeep(s.t.Context(), s.options(connect.Plan, policy))
 	s.must(err)
 	file := filepath.Join(s.t.TempDir(), "plan.json")
-	s.must(WriteKept(file, kept))
+	s.must(WriteKept(file, saved))
 	read, err := ReadKept(file)
 	s.must(err)
 	return read
 }
 
-func (s *station) runKept(mode connect.Mode, policy string, k Kept) (record.Record, error) {
+func (s *testSite) runSaved(mode connect.Mode, policy string, k Kept) (record.Record, error) {
 	s.t.Helper()
-	order := s.order(mode, policy)
+	order := s.options(mode, policy)
 	order.Kept = &k
 	return Run(s.t.Context(), order)
 }
 
-// A kept plan does its own actions and no others, also when more could go by
-// then; and it runs once.
-func TestKeptPlanRunsOnce(t *testing.T) {
-	s := ready(t)
-	kept := s.keepPlan("unsaved")
+// A saved plan runs once and performs only its own actions, even if more is eligible by
+// then.
+func TestSavedPlanRunsOnce(t *testing.T) {
+	s := newReadySite(t)
+	saved := s.savePlan("unsaved")
 	s.advance(12)
-	s.cl(changeReceiver, recordImages) // marks only moved forward
+	s.cl(changeReceiver, recordImages) // the recovery points only move forward
 	before := s.receivers()
-	if record, err := s.runKept(connect.Plan, "unsaved", kept); err != nil || !record.DryRun || len(s.receivers()) != len(before) {
-		t.Fatalf("a look at it: %v", err)
+	if rec, err := s.runSaved(connect.Plan, "unsaved", saved); err != nil || !rec.DryRun || len(s.receivers()) != len(before) {
+		t.Fatalf("dry run: %v", err)
 	}
-	record, err := s.runKept(connect.Apply, "unsaved", kept)
+	rec, err := s.runSaved(connect.Apply, "unsaved", saved)
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := record.Targets[0]
-	if record.Run.Outcome != Applied || record.Run.Plan != kept.ID || len(target.Actions) != len(kept.Tasks[0].Actions) {
-		t.Errorf("%s: %d actions of %d, %v %s", record.Run.Outcome, len(target.Actions), len(kept.Tasks[0].Actions), target.Findings, target.Error)
+	target := rec.Targets[0]
+	if rec.Run.Outcome != Applied || rec.Run.Plan != saved.ID || len(target.Actions) != len(saved.Tasks[0].Actions) {
+		t.Errorf("%s: %d actions of %d, %v %s", rec.Run.Outcome, len(target.Actions), len(saved.Tasks[0].Actions), target.Findings, target.Error)
 	}
-	if after := s.receivers(); strings.Join(after, " ") != strings.Join(before[len(kept.Tasks[0].Actions):], " ") {
+	if after := s.receivers(); strings.Join(after, " ") != strings.Join(before[len(saved.Tasks[0].Actions):], " ") {
 		t.Errorf("left %v of %v", after, before)
 	}
-	if _, err := s.runKept(connect.Apply, "unsaved", kept); !errors.Is(err, ledger.ErrTaken) {
+	if _, err := s.runSaved(connect.Apply, "unsaved", saved); !errors.Is(err, ledger.ErrTaken) {
 		t.Errorf("a second time: %v", err)
 	}
-	// What it left may go by a run of its own.
-	if record := s.run(connect.Apply, "unsaved"); record.Targets[0].ReadBack == nil || record.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("afterwards: %s", inOrder(record))
+	// A normal run deletes the rest.
+	if rec := s.run(connect.Apply, "unsaved"); rec.Targets[0].ReadBack == nil || rec.Targets[0].ReadBack.Deleted == 0 {
+		t.Errorf("afterwards: %s", actionOutcomes(rec))
 	}
 }
 
-// A kept plan is refused for each of the listed reasons, and nothing is done.
-func TestKeptPlanIsRefused(t *testing.T) {
+func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 	tests := []struct {
 		name   string
 		reason PlanReason
-		change func(s *station, k *Kept)
+		change func(s *testSite, k *Kept)
 		policy string
 	}{
-		{"too old", TooOld, func(s *station, _ *Kept) { s.now = func() time.Time { return time.Now().Add(25 * time.Hour) } }, "unsaved"},
-		{"of the future", TooOld, func(s *station, _ *Kept) { s.now = func() time.Time { return time.Now().Add(-time.Hour) } }, "unsaved"},
-		{"another policy", PolicyDiffers, func(s *station, _ *Kept) {
-			s.text = strings.Replace(s.text, `unsaved  = "delete"`, "unsaved  = \"delete\"\n    margin   = 1", 1)
+		{"too old", TooOld, func(s *testSite, _ *Kept) { s.now = func() time.Time { return time.Now().Add(25 * time.Hour) } }, "unsaved"},
+		{"from the future", TooOld, func(s *testSite, _ *Kept) { s.now = func() time.Time { return time.Now().Add(-time.Hour) } }, "unsaved"},
+		{"another policy", PolicyDiffers, func(s *testSite, _ *Kept) {
+			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, "unsaved  = \"delete\"\n    margin   = 1", 1)
 		}, "unsaved"},
-		{"another plugin", PluginDiffers, func(s *station, _ *Kept) { s.plugin = otherFile{served{}} }, "unsaved"},
-		{"no such task", TargetUnknown, func(*station, *Kept) {}, "conservative"},
-		{"a segment vanished", SegmentMissing, func(s *station, k *Kept) {
+		{"another plugin", PluginDiffers, func(s *testSite, _ *Kept) { s.plugin = rebuiltPlugin{journalAdapter{}} }, "unsaved"},
+		{"no such task", TargetUnknown, func(*testSite, *Kept) {}, "conservative"},
+		{"a segment vanished", SegmentMissing, func(s *testSite, k *Kept) {
 			s.cl("DLTJRNRCV JRNRCV(QMORDERS/" + k.Tasks[0].Actions[0].Segment.Name + ") DLTOPT(*IGNINQMSG)")
 		}, "unsaved"},
-		{"a segment changed", SegmentChanged, func(s *station, k *Kept) { // it was another of its name
+		{"a segment changed", SegmentChanged, func(s *testSite, k *Kept) { // as if its name had been reused
 			k.Tasks[0].Actions[0].Fingerprint = "attached 2026-05-01"
 			changed, err := KeepPlan(k.Made, k.Host, k.Tasks)
 			s.must(err)
@@ -89,28 +88,28 @@ func TestKeptPlanIsRefused(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := ready(t)
-			kept := s.keepPlan("unsaved")
-			test.change(s, &kept)
+			s := newReadySite(t)
+			saved := s.savePlan("unsaved")
+			test.change(s, &saved)
 			before := s.receivers()
-			record, err := s.runKept(connect.Apply, test.policy, kept)
-			said := err
+			rec, err := s.runSaved(connect.Apply, test.policy, saved)
+			got := err
 			if err == nil {
-				said = errors.New(record.Targets[0].Error)
+				got = errors.New(rec.Targets[0].Error)
 			}
-			if !errors.Is(err, test.reason) && !strings.Contains(said.Error(), string(test.reason)) {
-				t.Errorf("got %v, want %s", said, test.reason)
+			if !errors.Is(err, test.reason) && !strings.Contains(got.Error(), string(test.reason)) {
+				t.Errorf("got %v, want %s", got, test.reason)
 			}
 			if len(s.receivers()) != len(before) {
 				t.Error("something was deleted")
 			}
-			if taken, err := s.ledger.Taken(t.Context(), kept.ID); err != nil || taken {
-				t.Errorf("a plan that was refused is used up: %v", err)
+			if taken, err := s.ledger.Taken(t.Context(), saved.ID); err != nil || taken {
+				t.Errorf("a rejected plan was consumed: %v", err)
 			}
 		})
 	}
 }
 
-type otherFile struct{ served }
+type rebuiltPlugin struct{ journalAdapter }
 
-func (otherFile) SHA256() string { return "ff" }
+func (rebuiltPlugin) SHA256() string { return "ff" }

@@ -17,24 +17,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// keep copies the estate as a site does that saves all of it, and gives where
-// the copy is.
-func (s *station) keep() string {
+// backUpEstate copies the estate, like a full system backup, and returns the copy's
+// directory.
+func (s *testSite) backUpEstate() string {
 	s.t.Helper()
-	kept := filepath.Join(s.t.TempDir(), "kept")
-	s.must(os.CopyFS(kept, os.DirFS(s.dir)))
-	return kept
+	backup := filepath.Join(s.t.TempDir(), "kept")
+	s.must(os.CopyFS(backup, os.DirFS(s.dir)))
+	return backup
 }
 
-// reverted gives the estate the state that was kept.
-func (s *station) putBack(kept string) {
+func (s *testSite) restoreEstate(backup string) {
 	s.t.Helper()
 	s.must(os.RemoveAll(s.dir))
-	s.must(os.CopyFS(s.dir, os.DirFS(kept)))
+	s.must(os.CopyFS(s.dir, os.DirFS(backup)))
 }
 
-// minutes has the estate live on for less than an hour.
-func (s *station) minutes(n int) {
+func (s *testSite) advanceMinutes(n int) {
 	s.t.Helper()
 	s.open(func(e *sim.Estate) {
 		_, err := e.Advance(s.t.Context(), time.Duration(n)*time.Minute, nil)
@@ -42,8 +40,8 @@ func (s *station) minutes(n int) {
 	})
 }
 
-// messages gives the persistent messages of each queue that are committed.
-func (s *station) messages() map[string][]string {
+// messages returns the committed persistent messages of each queue.
+func (s *testSite) messages() map[string][]string {
 	s.t.Helper()
 	all := map[string][]string{}
 	s.open(func(e *sim.Estate) {
@@ -59,9 +57,9 @@ func (s *station) messages() map[string][]string {
 	return all
 }
 
-// damageAndRebuild has every queue damaged and rebuilt, and the queue manager
-// crashed and started before, once what is needed came back.
-func (s *station) damageAndRebuild() {
+// checkRecovery crashes the queue manager, restores the required receivers, restarts it,
+// and damages and recovers every queue. No message may be lost.
+func (s *testSite) checkRecovery() {
 	s.t.Helper()
 	before := s.messages()
 	s.open(func(e *sim.Estate) {
@@ -70,9 +68,9 @@ func (s *station) damageAndRebuild() {
 	})
 	list, err := s.restore(connect.Apply, true)
 	s.must(err)
-	for _, one := range list {
-		if one.State != plugins.Done {
-			s.t.Fatalf("not restored: %+v", one)
+	for _, result := range list {
+		if result.State != plugins.Done {
+			s.t.Fatalf("not restored: %+v", result)
 		}
 	}
 	s.cl("STRMQM MQMNAME(ORDERS)")
@@ -88,28 +86,27 @@ func (s *station) damageAndRebuild() {
 	}
 }
 
-// A queue manager is put back to an older state, works on in another way and
-// gives its receivers the names, and one of them the attach time, of those
-// that the store has already. Where its points lie behind those that were seen
-// that is noticed. Where they do not, each of its own receivers is saved before
-// it goes, and comes back; so it is with another queue manager of the name.
-func TestPutBack(t *testing.T) {
+// A queue manager that is reverted or re-created reuses receiver names, and one attach
+// time, that the store already has. The revert is detected if its recovery points are
+// older than those last seen. In any case, its new receivers are archived before deletion
+// and can be restored.
+func TestRevertedJournal(t *testing.T) {
 	skipSequentialIfShort(t)
 	tests := []struct {
-		name    string
-		anew    bool
-		before  []string // commands after which the points were seen
-		after   []string // commands since it was put back
-		noticed bool
+		name      string
+		recreated bool
+		before    []string // commands before the points are observed
+		after     []string // commands after the revert
+		detected  bool
 	}{
 		{"behind", false, []string{changeReceiver, recordImages, changeReceiver, changeReceiver, recordImages}, []string{changeReceiver}, true},
 		{"ahead", false, []string{changeReceiver}, []string{changeReceiver, recordImages}, false},
-		{"made anew", true, []string{changeReceiver, recordImages, changeReceiver}, []string{changeReceiver}, true},
+		{"re-created", true, []string{changeReceiver, recordImages, changeReceiver}, []string{changeReceiver}, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newStation(t, 12)
-			kept := s.keep()
+			s := newJournalSite(t, 12)
+			backup := s.backUpEstate()
 			s.advance(14)
 			s.cl(test.before...)
 			s.run(connect.Plan, "aggressive")
@@ -117,32 +114,32 @@ func TestPutBack(t *testing.T) {
 				t.Fatalf("%s: %v", r.Run.Outcome, r.Targets[0].Findings)
 			}
 			first := s.storedNames()
-			if test.anew {
-				kept = newStation(t, 11).keep()
+			if test.recreated {
+				backup = newJournalSite(t, 11).backUpEstate()
 			}
-			s.putBack(kept)
-			s.minutes(25)
+			s.restoreEstate(backup)
+			s.advanceMinutes(25)
 			s.cl(test.after...)
-			if test.noticed {
-				s.noticesItWentBack()
+			if test.detected {
+				s.checkRevertDetected()
 			}
-			s.livesOnAndRecovers(first)
+			s.checkRecoveryAfterRevert(first)
 		})
 	}
 }
 
-func (s *station) noticesItWentBack() {
+func (s *testSite) checkRevertDetected() {
 	s.t.Helper()
 	before := s.receivers()
 	r := s.run(connect.Apply, "aggressive")
 	if !hasFinding(r.Targets[0], finding.MarkWentBack) || !slices.Equal(s.receivers(), before) {
-		s.t.Fatalf("it went back unnoticed: %v, on the system %v of %v", r.Targets[0].Findings, s.receivers(), before)
+		s.t.Fatalf("the revert was not detected: %v, on the system %v of %v", r.Targets[0].Findings, s.receivers(), before)
 	}
 }
 
-// livesOnAndRecovers has the queue manager come further than the one whose
-// receivers are in the store already.
-func (s *station) livesOnAndRecovers(first []string) {
+// checkRecoveryAfterRevert runs the queue manager past the receivers that were stored
+// before the revert, and checks that it can be recovered.
+func (s *testSite) checkRecoveryAfterRevert(storedBefore []string) {
 	s.t.Helper()
 	for range 3 {
 		s.advance(11)
@@ -154,40 +151,40 @@ func (s *station) livesOnAndRecovers(first []string) {
 	if r.Run.Outcome != Applied || len(s.receivers()) != 1 {
 		s.t.Fatalf("%s: %v\n%s", r.Run.Outcome, r.Targets[0].Findings, outcomes(r.Targets[0]))
 	}
-	now, twice := s.storedNames(), 0
+	stored, duplicates := s.storedNames(), 0
 	for _, name := range before {
-		if slices.Contains(first, name) && strings.Count(strings.Join(now, " "), name) > 1 {
-			twice++
+		if slices.Contains(storedBefore, name) && strings.Count(strings.Join(stored, " "), name) > 1 {
+			duplicates++
 		}
 	}
-	if twice == 0 {
-		s.t.Error("no receiver was saved beside another of its name")
+	if duplicates == 0 {
+		s.t.Error("no receiver was archived under a name that the store already had")
 	}
-	s.damageAndRebuild()
+	s.checkRecovery()
 	s.advance(11)
 	s.cl("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver, changeReceiver)
 	if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied || len(s.receivers()) != 1 {
 		s.t.Fatalf("the night after: %s: %v\n%s", r.Run.Outcome, r.Targets[0].Findings, outcomes(r.Targets[0]))
 	}
-	s.damageAndRebuild()
+	s.checkRecovery()
 }
 
-// storedNames gives the names of all copies, each as often as it is there.
-func (s *station) storedNames() []string {
+// storedNames returns the names of all copies, including duplicates.
+func (s *testSite) storedNames() []string {
 	s.t.Helper()
 	var names []string
-	for c, err := range s.keeper.List(s.t.Context(), "ORDERS") {
+	for c, err := range s.store.List(s.t.Context(), "ORDERS") {
 		s.must(err)
 		names = append(names, c.Segment.Name)
 	}
 	return names
 }
 
-// A clock that is put back by half a day, after receivers were saved and before
-// others are, loses none of them: what the store has joins by its numbers.
+// Setting the clock back between archives loses no receiver, because copies are chained
+// by sequence number.
 func TestClockBackAfterSaving(t *testing.T) {
 	skipSequentialIfShort(t)
-	s := newStation(t, 30)
+	s := newJournalSite(t, 30)
 	s.cl(changeReceiver)
 	s.run(connect.Plan, "aggressive")
 	if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied {
@@ -198,28 +195,27 @@ func TestClockBackAfterSaving(t *testing.T) {
 		s.must(err)
 	})
 	for range 3 {
-		s.advance(13) // the first: until what was written before is of the past
+		s.advance(13) // the first iteration passes the time before the clock change
 		s.cl(changeReceiver)
 		r := s.run(connect.Apply, "aggressive")
 		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.MarkWentBack) || len(s.receivers()) != 1 {
 			t.Fatalf("%s, on the system %v: %v", r.Run.Outcome, s.receivers(), r.Targets[0].Findings)
 		}
 	}
-	s.damageAndRebuild()
+	s.checkRecovery()
 }
 
-// So it is where the clock was put back to before anything that is known was
-// written: a recovery point that MQ no longer names is found by what an earlier
-// run saw of it.
-func TestClockBackBeforeAllThatIsKnown(t *testing.T) {
-	s := newStation(t, 6)
+// If the clock is set back to before the oldest known receiver, a recovery point that MQ
+// no longer names is found from an earlier run's observation.
+func TestClockBackBeforeOldestReceiver(t *testing.T) {
+	s := newJournalSite(t, 6)
 	s.open(func(e *sim.Estate) {
 		_, err := e.Fault(t.Context(), "ORDERS", "clock-back", "12h")
 		s.must(err)
 	})
 	s.advance(2)
 	s.cl(changeReceiver, recordImages)
-	s.advance(12) // until what was written before is of the past
+	s.advance(12) // passes the time before the clock change
 	s.run(connect.Plan, "aggressive")
 	for range 4 {
 		s.advance(4)
@@ -229,5 +225,5 @@ func TestClockBackBeforeAllThatIsKnown(t *testing.T) {
 			t.Fatalf("%s, on the system %v: %v", r.Run.Outcome, s.receivers(), r.Targets[0].Findings)
 		}
 	}
-	s.damageAndRebuild()
+	s.checkRecovery()
 }

@@ -7,10 +7,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// TestMain lets the test binary be the commands of IBM MQ, for the stations of
-// Multiplatforms, and a plugin.
+// TestMain lets the test binary also act as the fake MQ commands and as a plugin.
 func TestMain(m *testing.M) {
-	beStranger()
+	servePluginIfRequested()
 	fakemq.Main()
 	if testrun.Nightly() { // otherwise see fakeCommands
 		defer fakemq.Prepare()()

@@ -15,9 +15,9 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// extents is the log of a queue manager on Multiplatforms: S0000100.LOG to
-// S0000105.LOG of 100 bytes each, MEDIALOG the third, RECLOG the fifth.
-func extents() recovery.Inventory {
+// extentInventory returns a log of S0000100.LOG to S0000105.LOG, 100 bytes each. MEDIALOG
+// is the third extent and RECLOG the fifth.
+func extentInventory() recovery.Inventory {
 	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true, Weakest: recovery.FastStartup}
 	for i := range 6 {
 		inv.Segments = append(inv.Segments, recovery.Segment{
@@ -30,13 +30,13 @@ func extents() recovery.Inventory {
 	return inv
 }
 
-// roomOf asks for room on the log of extents.
-func roomOf(need int64, change func(*runner, *job, *jobPlan)) record.Target {
+// freeSpaceReport returns the record of a request to free space in extentInventory.
+func freeSpaceReport(need int64, change func(*runner, *job, *jobPlan)) record.Target {
 	r := newRunner(Order{Binds: noConstraints, Need: need, Gate: connect.New(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents", Store: "vault"}}
 	j.request.Promise = recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-	p := jobPlan{snapshot: Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extents()}}}}
+	p := jobPlan{snapshot: Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}}}}
 	r.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
 	if change != nil {
 		change(r, &j, &p)
@@ -45,54 +45,54 @@ func roomOf(need int64, change func(*runner, *job, *jobPlan)) record.Target {
 	return p.record
 }
 
-func TestRoom(t *testing.T) {
+func TestFreeSpaceSteps(t *testing.T) {
 	tests := []struct {
 		name    string
 		need    int64
 		change  func(*runner, *job, *jobPlan)
-		steps   string // cost:first-last, and + where something is missing
-		missing string // in the first step that lacks something
+		steps   string // cost:first-last, with + if a precondition is missing
+		missing string // text of the missing precondition
 		blocked string
 		met     bool
 	}{
 		{name: "the policy is enough", need: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
-		{name: "nobody asked"},
+		{name: "no space requested"},
 		{name: "more than there is", need: 401, steps: "nothing:100-101 rebuild:102-103"},
 		{name: "no store", need: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "names no store", met: true},
-		{name: "a store that nobody configured", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
+		{name: "store not configured", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "not configured", met: true},
 		{name: "a store on the same disk", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Stores["vault"] = connect.Store{Kind: "directory", Disk: true}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "file system of the log", met: true},
-		{name: "the site saves", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
-			steps: "nothing:100-101 rebuild:102-103+", missing: "the site saves them first", met: true},
-		{name: "another policy binds too", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
+		{name: "external store", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
+			steps: "nothing:100-101 rebuild:102-103+", missing: "the site must save them first", met: true},
+		{name: "another policy applies", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Binds = func(mq.Target) []Binding {
 				return []Binding{{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
 			}
-		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which applies on this target too, keeps 2 of them", met: true},
-		{name: "a limit is no fact", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
+		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which also applies to this target, retains 2 of them", met: true},
+		{name: "an exceeded limit does not block", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.request.Promise.MaxPercent = 10
 			p.record.Findings = []finding.Finding{finding.New(finding.TooMuchAtOnce, "QM1: 2 of 6")}
 		}, steps: "limits:100-101 rebuild:102-103", met: true},
 		{name: "a critical finding of the plan", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: Q1"), finding.New(finding.DirectoryNotProven, "QM1: no amqhlctl.lfh")}
 		}, blocked: "QM1: no amqhlctl.lfh"},
-		{name: "the second key says no", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+		{name: "blocked by the guard", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.blocked = true
 			p.record.Findings = []finding.Finding{finding.New(finding.OtherPolicyKeeps, "policy nightly keeps S0000100.LOG")}
 		}, blocked: "policy nightly keeps"},
-		{name: "what is not known", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
-			p.snapshot.Inventories[0].Open = []finding.Finding{finding.New(finding.NotAnswered, "QM1: nobody answered")}
-		}, blocked: "nothing goes: QM1: nobody answered"},
-		{name: "nobody can look there", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
+		{name: "missing data", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+			p.snapshot.Inventories[0].Open = []finding.Finding{finding.New(finding.NotAnswered, "QM1: no response")}
+		}, blocked: "deletion blocked: QM1: no response"},
+		{name: "z/OS", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
-		}, blocked: "on zos nobody can tell"},
+		}, blocked: "on zos the log alone does not show"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			rec := roomOf(test.need, test.change)
+			rec := freeSpaceReport(test.need, test.change)
 			if test.need == 0 {
 				if rec.Need != nil || len(rec.Findings) > 0 {
 					t.Errorf("%+v", rec)
@@ -100,7 +100,7 @@ func TestRoom(t *testing.T) {
 				return
 			}
 			got := rec.Need
-			if steps := stepsOf(*got); steps != test.steps {
+			if steps := formatSteps(*got); steps != test.steps {
 				t.Errorf("steps %s, want %s", steps, test.steps)
 			}
 			if !strings.HasPrefix(got.Blocked, test.blocked) || (got.Blocked == "") != (test.blocked == "") || got.Met != test.met {
@@ -119,7 +119,7 @@ func TestRoom(t *testing.T) {
 	}
 }
 
-func stepsOf(need record.Need) string {
+func formatSteps(need record.Need) string {
 	var list []string
 	for _, s := range need.Steps {
 		text := s.Cost + ":" + strings.Trim(s.First, "S0.LOG") + "-" + strings.Trim(s.Last, "S0.LOG")
@@ -131,10 +131,9 @@ func stepsOf(need record.Need) string {
 	return strings.Join(list, " ")
 }
 
-// What keeps the rest, and what a person can do about it.
-func TestRoomRest(t *testing.T) {
-	of := func(change func(*recovery.Inventory)) map[string]record.NeedRest {
-		rec := roomOf(1000, func(_ *runner, _ *job, p *jobPlan) {
+func TestFreeSpaceHints(t *testing.T) {
+	retainedByReason := func(change func(*recovery.Inventory)) map[string]record.NeedRest {
+		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: the media point stays for Q1")}
 			change(&p.snapshot.Inventories[0])
 		})
@@ -164,18 +163,17 @@ func TestRoomRest(t *testing.T) {
 			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Replay, From: 2, Source: "note 9"})
 		}, "needed-replay", "mqhk note replayed", 3},
 	} {
-		got, ok := of(test.change)[test.reason]
+		got, ok := retainedByReason(test.change)[test.reason]
 		if !ok || !strings.Contains(got.Hint, test.hint) && test.segments > 0 || (test.hint == "") != (got.Hint == "") || test.segments > 0 && got.Segments != test.segments {
 			t.Errorf("%s: %+v", test.reason, got)
 		}
 	}
 }
 
-// Files that are kept for reuse stay; the queue manager gives them back, where
-// it manages them.
-func TestRoomReuse(t *testing.T) {
+// REDUCELOG is suggested only where the queue manager manages its extents.
+func TestFreeSpaceReusableExtents(t *testing.T) {
 	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported} {
-		rec := roomOf(1000, func(_ *runner, _ *job, p *jobPlan) {
+		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
 			p.snapshot.Inventories[0].Remover = remover
 			p.snapshot.Reusable = []platform.File{{Name: "R0000007.LOG", Bytes: 100}, {Name: "R0000009.LOG", Bytes: 100}}
 		})
@@ -189,16 +187,14 @@ func TestRoomReuse(t *testing.T) {
 	}
 }
 
-// What carries a step out is the run of the policy, after no more than what
-// the step gives up was changed in it.
-func TestCarryOut(t *testing.T) {
+func TestStepInstructions(t *testing.T) {
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents"}, request: plugins.Request{Promise: recovery.Promise{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
 	if got, want := stepInstructions(j, j.request.Promise), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 	weak := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
-	want := `write strategy = "fast-startup", no max_deletes in limits, no max_percent in limits, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
+	want := `set strategy = "fast-startup", no max_deletes in limits, no max_percent in limits, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
 		"then mqhk run --policy site --target multiplatforms/QM1 --apply"
 	if got := stepInstructions(j, weak); got != want {
 		t.Errorf("%s\nwant %s", got, want)
@@ -209,13 +205,12 @@ func TestCarryOut(t *testing.T) {
 	}
 	for cost := recovery.CostNothing; cost <= recovery.CostRestart; cost++ {
 		if describeCost(cost) == "" {
-			t.Errorf("nobody says what %s gives up", cost)
+			t.Errorf("cost %s has no description", cost)
 		}
 	}
 }
 
-// Of several queue managers the worst counts, for each recovery by itself.
-func TestWorst(t *testing.T) {
+func TestWorstOutlook(t *testing.T) {
 	ready := func(restart, rebuild recovery.Readiness) recovery.Outlook {
 		return recovery.Outlook{Restart: recovery.Recovery{Ready: restart}, Rebuild: recovery.Recovery{Ready: rebuild}}
 	}

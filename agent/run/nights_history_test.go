@@ -14,54 +14,54 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// events are what may happen in a day, each with how often it is drawn.
+// events are the things that may happen during a day.
 var events = []struct {
-	name string
-	less int // 1: as often as any, 3: a third of that
-	do   func(*nights)
+	name  string
+	oneIn int // a drawn event happens with probability 1/oneIn
+	do    func(*soakSite)
 }{
-	{"nothing", 1, func(*nights) {}},
-	{"images", 3, func(n *nights) { n.give(changeReceiver, recordImages) }},
-	{"images without a new receiver", 4, func(n *nights) { n.give(recordImages) }},
-	{"new receiver", 1, func(n *nights) { n.give(changeReceiver) }},
-	{"end and start", 2, func(n *nights) { n.give("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"); n.start() }},
-	{"IPL", 3, func(n *nights) { n.give("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)"); n.start() }},
-	{"crash", 2, func(n *nights) { n.fault("crash"); n.start() }},
-	{"long unit of work", 1, (*nights).openUnit},
-	{"save by the site", 2, (*nights).saveAll},
-	{"save of one by the site", 2, (*nights).saveOne},
-	{"remote journal", 2, (*nights).lag},
+	{"nothing", 1, func(*soakSite) {}},
+	{"images", 3, func(n *soakSite) { n.runCL(changeReceiver, recordImages) }},
+	{"images without a new receiver", 4, func(n *soakSite) { n.runCL(recordImages) }},
+	{"new receiver", 1, func(n *soakSite) { n.runCL(changeReceiver) }},
+	{"end and start", 2, func(n *soakSite) { n.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"); n.start() }},
+	{"IPL", 3, func(n *soakSite) { n.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)"); n.start() }},
+	{"crash", 2, func(n *soakSite) { n.fault("crash"); n.start() }},
+	{"long unit of work", 1, (*soakSite).openUnit},
+	{"save by the site", 2, (*soakSite).saveAll},
+	{"save of one by the site", 2, (*soakSite).saveOne},
+	{"remote journal", 2, (*soakSite).changeRemoteLag},
 }
 
-// lastDay is one behind which each policy leaves what it promises, and no more:
-// the media point lies some receivers back, the startup point in the last one
-// that is detached, and nothing else keeps a receiver.
-func (n *nights) lastDay() {
-	n.text = sitePolicies // images in the night would move both points
+// simulateLastDay leaves the site in a state where each policy keeps exactly what it
+// guarantees: the media recovery point is a few receivers back, the startup point is in
+// the newest detached one, and nothing else retains a receiver.
+func (n *soakSite) simulateLastDay() {
+	n.policyText = sitePolicies // images in the night would move both points
 	if n.remote {
 		n.fault("remote", "active", "0")
 	}
 	n.endUnits(math.MaxInt)
-	n.pass(2)
-	n.give(changeReceiver, recordImages)
-	n.pass(1)
-	n.give(changeReceiver)
-	n.pass(13) // whatever was in doubt before is over
+	n.passHours(2)
+	n.runCL(changeReceiver, recordImages)
+	n.passHours(1)
+	n.runCL(changeReceiver)
+	n.passHours(13) // outlasts any ambiguous period
 	n.fault("crash")
 	n.start()
-	n.pass(1)
-	n.give(changeReceiver)
+	n.passHours(1)
+	n.runCL(changeReceiver)
 }
 
-// live lets a day pass, with what may happen on one.
-func (n *nights) live(night int) {
+// simulateDay advances 24 hours with up to three random events.
+func (n *soakSite) simulateDay(night int) {
 	left := 24
 	for range rapid.IntRange(1, 3).Draw(n.rt, "events") {
 		hours := rapid.IntRange(1, left-1).Draw(n.rt, "hours")
 		left -= hours
-		n.pass(hours)
+		n.passHours(hours)
 		event := rapid.SampledFrom(events).Draw(n.rt, "event")
-		if rapid.IntRange(1, event.less).Draw(n.rt, "does it happen") == 1 {
+		if rapid.IntRange(1, event.oneIn).Draw(n.rt, "does it happen") == 1 {
 			n.count[event.name]++
 			event.do(n)
 		}
@@ -69,71 +69,70 @@ func (n *nights) live(night int) {
 			break
 		}
 	}
-	n.pass(left)
+	n.passHours(left)
 	n.endUnits(night)
 }
 
-func (n *nights) pass(hours int) {
-	n.work(func(e *sim.Estate) error {
+func (n *soakSite) passHours(hours int) {
+	n.withEstate(func(e *sim.Estate) error {
 		_, err := e.Advance(n.t.Context(), time.Duration(hours)*time.Hour, nil)
 		return err
 	})
 }
 
-// start starts the queue manager. Where the policy promises a restart only
-// after a restore it may miss receivers: they are restored as an operator
-// would, and then it starts.
-func (n *nights) start() {
+// start starts the queue manager. With the aggressive policy the start may fail for lack
+// of receivers, which are then restored as an operator would.
+func (n *soakSite) start() {
 	n.rt.Helper()
 	err := n.tryStart()
 	if err == nil {
 		return
 	}
-	if n.policy != "aggressive" || !missesEntry(err) {
+	if n.policy != "aggressive" || !isMissingEntry(err) {
 		n.rt.Fatalf("%s: the start: %v", n.policy, err)
 	}
 	n.count["start that failed"]++
-	list, err := Restore(n.t.Context(), RestoreOrder{Order: n.order(connect.Apply, n.policy), Target: n.target, Needed: true})
+	list, err := Restore(n.t.Context(), RestoreOrder{Order: n.options(connect.Apply, n.policy), Target: n.target, Needed: true})
 	n.must(err)
-	n.tally.add("restored", restoredNow(n.rt, list))
+	n.tally.add("restored", countRestored(n.rt, list))
 	if err := n.tryStart(); err != nil {
 		n.rt.Fatalf("the start after a restore of %d: %v", len(list), err)
 	}
 }
 
-// restoredNow counts what came back, and fails where something did not.
-func restoredNow(rt *rapid.T, list []Restored) int {
+// countRestored counts the restored segments and fails the test if any failed.
+func countRestored(rt *rapid.T, list []Restored) int {
 	rt.Helper()
 	done := 0
-	for _, one := range list {
-		switch one.State {
+	for _, result := range list {
+		switch result.State {
 		case plugins.Done:
 			done++
 		case plugins.Skipped:
 		default:
-			rt.Fatalf("%s was not restored: %s: %s", one.Segment, one.State, one.Evidence)
+			rt.Fatalf("%s was not restored: %s: %s", result.Segment, result.State, result.Evidence)
 		}
 	}
 	return done
 }
 
-func (n *nights) tryStart() (err error) {
-	n.work(func(e *sim.Estate) error {
+func (n *soakSite) tryStart() (err error) {
+	n.withEstate(func(e *sim.Estate) error {
 		_, err = e.CL(n.t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)")
 		return nil
 	})
 	return err
 }
 
-// missesEntry tells whether a command failed since the journal does not reach
-// back: MQ's message, not any other failure.
-func missesEntry(err error) bool {
+// isMissingEntry reports whether a command failed because a journal entry is unavailable
+// (AMQ7432).
+func isMissingEntry(err error) bool {
 	var e *os400.Error
 	return errors.As(err, &e) && e.ID == "AMQ7432"
 }
 
 // openUnit leaves a unit of work open for some nights, or in doubt.
-func (n *nights) openUnit() {
+func (n *soakSite) openUnit() {
 	args := []string{n.queue}
 	if rapid.Bool().Draw(n.rt, "prepared") {
 		args = append(args, "prepared")
@@ -145,41 +144,41 @@ func (n *nights) openUnit() {
 	n.units[number] = n.tally.night + rapid.IntRange(0, 5).Draw(n.rt, "nights")
 }
 
-// endUnits ends those whose time is over. A restart has backed out what was
-// not prepared.
-func (n *nights) endUnits(night int) {
+// endUnits ends the units of work that are due. A restart may already have backed them
+// out.
+func (n *soakSite) endUnits(night int) {
 	for number, end := range n.units {
 		if end > night {
 			continue
 		}
 		delete(n.units, number)
-		n.work(func(e *sim.Estate) error {
-			how := []string{"commit", "backout"}[number%2]
-			_, _ = e.Fault(n.t.Context(), "ORDERS", "end-unit", fmt.Sprint(number), how)
+		n.withEstate(func(e *sim.Estate) error {
+			resolution := []string{"commit", "backout"}[number%2]
+			_, _ = e.Fault(n.t.Context(), "ORDERS", "end-unit", fmt.Sprint(number), resolution)
 			return nil
 		})
 	}
 }
 
-// saveAll is a site's own save of all receivers, the attached one among them.
-func (n *nights) saveAll() { n.save("*ALL") }
+// saveAll saves all receivers, including the attached one, as a site's backup would.
+func (n *soakSite) saveAll() { n.save("*ALL") }
 
-// saveOne is a save of the newest that is detached.
-func (n *nights) saveOne() {
+// saveOne saves the newest detached receiver.
+func (n *soakSite) saveOne() {
 	if on := n.receivers(); len(on) > 1 {
 		n.save(on[len(on)-2])
 	}
 }
 
-func (n *nights) save(object string) {
+func (n *soakSite) save(object string) {
 	n.saves++
-	n.give(fmt.Sprintf("CRTSAVF FILE(SITE/S%d)", n.saves),
+	n.runCL(fmt.Sprintf("CRTSAVF FILE(SITE/S%d)", n.saves),
 		fmt.Sprintf("SAVOBJ OBJ(%s) LIB(QMORDERS) DEV(*SAVF) SAVF(SITE/S%d) OBJTYPE(*JRNRCV)", object, n.saves),
 		fmt.Sprintf("DLTF FILE(SITE/S%d)", n.saves))
 }
 
-// lag has the remote journal fall behind, or catch up.
-func (n *nights) lag() {
+// changeRemoteLag makes the remote journal fall behind or catch up.
+func (n *soakSite) changeRemoteLag() {
 	if !n.remote {
 		return
 	}

@@ -16,32 +16,31 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// link is a receiver that the journal has or had.
-type link struct {
+// receiver is a current or deleted receiver of the journal.
+type receiver struct {
 	name   string
 	attach time.Time // in the system's zone, to the second
 	start  wal.LSN
 }
 
-// truth is what the queue manager itself knows, from the inside, at one
-// moment: positions, not names or times. Nothing of it passes through what
-// the host observes.
-type truth struct {
-	restart wal.LSN // a start reads from here
-	media   wal.LSN // a rebuild of any object
-	queues  wal.LSN // of any queue
-	manager wal.LSN // of the queue manager object
-	// What was shown outside last: it may be older than the truth. published:
-	// it is the truth still, so that the host can know it.
+// groundTruth holds the simulator's internal recovery positions. It is independent of
+// what the agent observes.
+type groundTruth struct {
+	restart wal.LSN // where a restart starts reading
+	media   wal.LSN // where media recovery of all objects starts
+	queues  wal.LSN // likewise for all queues
+	manager wal.LSN // likewise for the queue manager object
+	// shown holds the points that were last published, which may be out of date.
+	// published is set if they are current.
 	shown     qmgr.Points
 	published bool
 }
 
-// truthOf looks into an estate that is open, whose queue manager runs.
-func truthOf(e *sim.Estate) truth {
+// groundTruthOf reads the internal state of a running queue manager.
+func groundTruthOf(e *sim.Estate) groundTruth {
 	m := e.Manager("ORDERS")
 	marks := m.Engine().Status().Marks
-	t := truth{restart: marks.Restart.LSN, media: marks.Media.LSN, queues: marks.Checkpoint.LSN, manager: marks.Checkpoint.LSN}
+	t := groundTruth{restart: marks.Restart.LSN, media: marks.Media.LSN, queues: marks.Checkpoint.LSN, manager: marks.Checkpoint.LSN}
 	for _, o := range m.Engine().Objects() {
 		if o.Ref.Kind == engine.Queue {
 			t.queues = min(t.queues, o.Media.LSN)
@@ -55,16 +54,16 @@ func truthOf(e *sim.Estate) truth {
 	return t
 }
 
-// chain is every receiver that the journal ever had, oldest first, and those
-// of them that are on the system and can be read.
+// chain holds every receiver that the journal has ever had, oldest first, and which of
+// them are readable on the system.
 type chain struct {
-	all      []link
+	all      []receiver
 	readable map[wal.LSN]bool
 }
 
-// look reads the receivers from the disk of the simulated system. Nobody has
-// the estate open to change it meanwhile.
-func (c *chain) look(ctx context.Context, dir string) error {
+// scan reads the receivers from the simulated disk. The estate must not be open for
+// writing.
+func (c *chain) scan(ctx context.Context, dir string) error {
 	e, err := sim.Look(ctx, dir)
 	if err != nil {
 		return err
@@ -82,18 +81,18 @@ func (c *chain) look(ctx context.Context, dir string) error {
 		if r.Start == 0 {
 			continue // nothing was written to it yet
 		}
-		whole := r.Status == os400.Attached || r.Status == os400.Online || r.Status == os400.Saved
-		c.readable[r.Start] = whole && r.Associated && !r.Damaged
-		if !slices.ContainsFunc(c.all, func(l link) bool { return l.start == r.Start }) {
-			c.all = append(c.all, link{r.Name, r.Attach.In(zone), r.Start})
+		isComplete := r.Status == os400.Attached || r.Status == os400.Online || r.Status == os400.Saved
+		c.readable[r.Start] = isComplete && r.Associated && !r.Damaged
+		if !slices.ContainsFunc(c.all, func(l receiver) bool { return l.start == r.Start }) {
+			c.all = append(c.all, receiver{r.Name, r.Attach.In(zone), r.Start})
 		}
 	}
-	slices.SortFunc(c.all, func(a, b link) int { return cmp.Compare(a.start, b.start) })
+	slices.SortFunc(c.all, func(a, b receiver) int { return cmp.Compare(a.start, b.start) })
 	return nil
 }
 
-// from gives the receivers that a recovery reads which begins at a position.
-func (c *chain) from(at wal.LSN) []link {
+// from returns the receivers that a recovery starting at a position reads.
+func (c *chain) from(at wal.LSN) []receiver {
 	i := len(c.all) - 1
 	for i > 0 && c.all[i].start > at {
 		i--
@@ -101,9 +100,9 @@ func (c *chain) from(at wal.LSN) []link {
 	return c.all[max(i, 0):]
 }
 
-// missing gives those of them that are not on the system, or not whole.
-func (c *chain) missing(at wal.LSN) []link {
-	var list []link
+// missing returns those of them that are not readable.
+func (c *chain) missing(at wal.LSN) []receiver {
+	var list []receiver
 	for _, l := range c.from(at) {
 		if !c.readable[l.start] {
 			list = append(list, l)
@@ -112,9 +111,9 @@ func (c *chain) missing(at wal.LSN) []link {
 	return list
 }
 
-// behind tells whether a point lies so far back that a warning is right: the
-// thresholds are those of the journal plugin.
-func (c *chain) behind(p qmgr.Point, now time.Time) bool {
+// isLagging reports whether a point is old enough for the journal plugin to warn about
+// it.
+func (c *chain) isLagging(p qmgr.Point, now time.Time) bool {
 	later := 0
 	for _, l := range c.all {
 		if !l.attach.Before(p.Time.Truncate(time.Second)) {
@@ -124,31 +123,30 @@ func (c *chain) behind(p qmgr.Point, now time.Time) bool {
 	return later >= 20 || now.Sub(p.Time) >= 7*24*time.Hour
 }
 
-// names are for people.
-func names(list []link) string {
-	var words []string
+func receiverNames(list []receiver) string {
+	var names []string
 	for _, l := range list {
-		words = append(words, l.name)
+		names = append(names, l.name)
 	}
-	return strings.Join(words, " ")
+	return strings.Join(names, " ")
 }
 
-// lost gives those of some receivers that the store has no whole copy of. A copy
-// is read and compared once: the simulated store does not rot by itself.
-func (n *nights) lost(list []link) []link {
-	lost := slices.DeleteFunc(slices.Clone(list), func(l link) bool { return n.verified[l.start] })
+// withoutCopy returns the receivers in list that have no intact copy. Each copy is
+// verified only once.
+func (n *soakSite) withoutCopy(list []receiver) []receiver {
+	lost := slices.DeleteFunc(slices.Clone(list), func(l receiver) bool { return n.verified[l.start] })
 	if len(lost) == 0 {
 		return nil
 	}
-	for c, err := range n.keeper.List(n.t.Context(), "ORDERS") {
+	for c, err := range n.store.List(n.t.Context(), "ORDERS") {
 		n.must(err)
-		at := slices.IndexFunc(lost, func(l link) bool {
+		at := slices.IndexFunc(lost, func(l receiver) bool {
 			return c.Verified && c.Segment.Name == l.name && strings.HasPrefix(c.Opened, l.attach.Format(time.DateTime))
 		})
 		if at < 0 {
 			continue
 		}
-		n.must(n.keeper.Verify(n.t.Context(), c))
+		n.must(n.store.Verify(n.t.Context(), c))
 		n.verified[lost[at].start] = true
 		lost = slices.Delete(lost, at, at+1)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 )
 
-// verdicts counts the segments of a record with a verdict and a reason.
-func verdicts(t record.Target, verdict, reason string) int {
+// countVerdicts counts the segments with a verdict and a reason.
+func countVerdicts(t record.Target, verdict, reason string) int {
 	n := 0
 	for _, s := range t.Segments {
 		if s.Verdict == verdict && s.Reason == reason {
@@ -26,18 +26,17 @@ func verdicts(t record.Target, verdict, reason string) int {
 	return n
 }
 
-// A night after a restore: what came back stays, and the run says how many wait
-// behind it. The night after the next start it may go again, from a store that
-// has it, and the restart still works after another restore.
-func TestNightAfterRestore(t *testing.T) {
-	s, _, _ := emptied(t)
+// Restored receivers are held, together with all newer ones, until the next start. Then
+// they are deleted again and can be restored again.
+func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
+	s, _, _ := newEmptiedSite(t)
 	s.crashAndRestore()
 	s.open(func(e *sim.Estate) {
 		_, err := e.Fault(t.Context(), "ORDERS", "open-unit", "INVOICES", "prepared")
 		s.must(err)
 	})
-	// It was restored before the start, which has read it: that hold is over.
-	// What is restored now, under a queue manager that runs, is held.
+	// The start ends the hold of the earlier restore. A restore while the queue manager
+	// is running places a new hold.
 	s.cl(changeReceiver)
 	first := s.run(connect.Apply, "aggressive")
 	if len(s.holds()) != 0 || len(s.receivers()) != 1 || first.Run.Outcome != Applied {
@@ -53,12 +52,12 @@ func TestNightAfterRestore(t *testing.T) {
 	if night.Run.Outcome != Applied || len(target.Actions) != 0 || !slices.Equal(s.receivers(), before) {
 		t.Fatalf("%s: %v\n%s", night.Run.Outcome, target.Findings, outcomes(target))
 	}
-	waiting := len(before) - 1 // all but the attached one: what is held, and what is behind it
-	if len(list) == 0 || waiting <= len(list) || verdicts(target, "hold", string(finding.OnHold)) != waiting {
-		t.Errorf("%d restored, %d on the system, %d held", len(list), len(before), verdicts(target, "hold", string(finding.OnHold)))
+	waiting := len(before) - 1 // all but the attached receiver
+	if len(list) == 0 || waiting <= len(list) || countVerdicts(target, "hold", string(finding.OnHold)) != waiting {
+		t.Errorf("%d restored, %d on the system, %d held", len(list), len(before), countVerdicts(target, "hold", string(finding.OnHold)))
 	}
-	if says := fmt.Sprintf("%d segments from QMORDERS/%s to ", waiting, before[0]); !strings.Contains(fmt.Sprint(target.Findings), says) {
-		t.Errorf("the run does not say %q: %v", says, target.Findings)
+	if want := fmt.Sprintf("%d segments from QMORDERS/%s to ", waiting, before[0]); !strings.Contains(fmt.Sprint(target.Findings), want) {
+		t.Errorf("findings do not contain %q: %v", want, target.Findings)
 	}
 	s.cl("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver)
 	next := s.run(connect.Apply, "aggressive")
@@ -68,14 +67,14 @@ func TestNightAfterRestore(t *testing.T) {
 	s.crashAndRestore()
 }
 
-// crashAndRestore has the restart fail for want of what is in the store, and
-// work after the restore of what is needed.
-func (s *station) crashAndRestore() {
+// crashAndRestore checks that a restart fails for lack of receivers, and succeeds after
+// they are restored.
+func (s *testSite) crashAndRestore() {
 	s.t.Helper()
 	s.open(func(e *sim.Estate) {
 		_, err := e.Fault(s.t.Context(), "ORDERS", "crash")
 		s.must(err)
-		if _, err := e.CL(s.t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); !missesEntry(err) {
+		if _, err := e.CL(s.t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); !isMissingEntry(err) {
 			s.t.Fatalf("a start without its receivers: %v", err)
 		}
 	})
@@ -84,24 +83,23 @@ func (s *station) crashAndRestore() {
 	s.cl("STRMQM MQMNAME(ORDERS)")
 }
 
-// A night after the store lost the content of one copy that a recovery needs,
-// or has it with a byte that is another: critical, and nothing is deleted. When
-// it is back the next night goes on.
-func TestNightAfterLoss(t *testing.T) {
-	for _, loss := range []string{"the file is gone", "a byte is another"} {
+// If a required copy is missing or corrupt, the finding is critical and nothing is
+// deleted until the copy is repaired.
+func TestLostCopyBlocksDeletion(t *testing.T) {
+	for _, loss := range []string{"the file is gone", "a byte is changed"} {
 		t.Run(loss, func(t *testing.T) {
-			s, gone, vault := emptied(t)
+			s, gone, vault := newEmptiedSite(t)
 			s.advance(8)
 			s.cl(changeReceiver)
-			file := contentOf(t, vault, gone[len(gone)-1])
+			file := findCopyFile(t, vault, gone[len(gone)-1])
 			content, err := os.ReadFile(file)
 			s.must(err)
 			if loss == "the file is gone" {
 				s.must(os.Remove(file))
 			} else {
-				spoil(t, filepath.Join(vault, "ORDERS.qm"), gone[len(gone)-1])
-				if s.verify() == 0 {
-					t.Fatal("nobody finds the damage")
+				corruptCopies(t, filepath.Join(vault, "ORDERS.qm"), gone[len(gone)-1])
+				if s.countDamagedCopies() == 0 {
+					t.Fatal("verification did not find the damage")
 				}
 			}
 			before := s.receivers()
@@ -123,8 +121,8 @@ func TestNightAfterLoss(t *testing.T) {
 				t.Errorf("on the system %v, before %v", s.receivers(), before)
 			}
 			s.must(os.WriteFile(file, content, 0o600)) // from the site's own backup
-			if n := s.verify(); n != 0 {
-				t.Errorf("%d are damaged still", n)
+			if n := s.countDamagedCopies(); n != 0 {
+				t.Errorf("%d copies are still damaged", n)
 			}
 			if night := s.run(connect.Apply, "aggressive"); night.Run.Outcome != Applied || len(s.receivers()) != 1 {
 				t.Errorf("the next night: %s, %v", night.Run.Outcome, night.Targets[0].Findings)
@@ -134,20 +132,20 @@ func TestNightAfterLoss(t *testing.T) {
 	}
 }
 
-// verify has the store read all its copies, and counts those that are damaged.
-func (s *station) verify() (damaged int) {
+// countDamagedCopies verifies all copies.
+func (s *testSite) countDamagedCopies() (damaged int) {
 	s.t.Helper()
-	for c, err := range s.keeper.List(s.t.Context(), "ORDERS") {
+	for c, err := range s.store.List(s.t.Context(), "ORDERS") {
 		s.must(err)
-		if s.keeper.Verify(s.t.Context(), c) != nil {
+		if s.store.Verify(s.t.Context(), c) != nil {
 			damaged++
 		}
 	}
 	return damaged
 }
 
-// contentOf finds the file that holds a receiver in a store.
-func contentOf(t *testing.T, vault, name string) string {
+// findCopyFile returns the path of a receiver's copy.
+func findCopyFile(t *testing.T, vault, name string) string {
 	t.Helper()
 	found := ""
 	err := filepath.WalkDir(vault, func(path string, d fs.DirEntry, err error) error {

@@ -21,53 +21,51 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// nights is a site that lives night after night under one policy.
-type nights struct {
-	*station
+// soakSite is the state of one random history in TestJournalSoak.
+type soakSite struct {
+	*testSite
 	chain
-	rt       *rapid.T
-	policy   string
-	root     string // folder of everything
-	vault    string // folder of the store
-	tally    *tally
-	queue    string           // one that applications work with
-	units    map[int]int      // left open by hand: number, night in which it ends
-	saves    int              // save files of the site's own
-	remote   bool             // there is a remote journal
-	verified map[wal.LSN]bool // copies that were read, by where the receiver begins
-	count    map[string]int   // events of this history
-	base     time.Time        // what the estate's clock showed last
-	set      time.Time        // when that was
+	rt         *rapid.T
+	policy     string
+	root       string // contains all other directories
+	storeDir   string
+	tally      *tally
+	queue      string           // a queue that the workload uses
+	units      map[int]int      // open units of work: the night on which each ends, by number
+	saves      int              // number of save files created by the site
+	remote     bool             // there is a remote journal
+	verified   map[wal.LSN]bool // verified copies, by the receiver's start
+	count      map[string]int   // events of this history
+	base       time.Time        // the estate's time when it was last read
+	baseReadAt time.Time        // the real time at that moment
 }
 
-// Local midnights near which summer time begins and ends, or nothing happens:
-// each history of thirty nights that begins in spring or autumn has the change
-// in it.
+// starts are start times, most of them a few days before a daylight saving time change.
 var starts = []struct{ zone, start string }{
 	{"Europe/Berlin", "2026-03-26 06:00:00"},
 	{"Europe/Berlin", "2026-10-22 06:00:00"},
-	{"Europe/Berlin", "2026-10-22 03:40:00"}, // a night falls into the second pass of an hour
+	{"Europe/Berlin", "2026-10-22 03:40:00"}, // one run falls in the repeated hour
 	{"America/New_York", "2026-10-30 21:00:00"},
 	{"Australia/Lord_Howe", "2026-04-01 10:00:00"},
 	{"Asia/Kolkata", "2026-06-01 18:30:00"},
 }
 
-// newNights draws a site: where and when it begins, what its applications do,
-// how its receivers are called, and whether the policy records images.
-func newNights(station *station, rt *rapid.T, policy string, sum *tally) *nights {
-	n := &nights{
-		station: station, rt: rt, policy: policy, tally: sum, root: station.t.TempDir(),
+// newSoakSite creates a site with a random start time, workload, first receiver name and
+// record_images setting.
+func newSoakSite(base *testSite, rt *rapid.T, policy string, totals *tally) *soakSite {
+	n := &soakSite{
+		testSite: base, rt: rt, policy: policy, tally: totals, root: base.t.TempDir(),
 		units: map[int]int{}, verified: map[wal.LSN]bool{}, count: map[string]int{},
 	}
 	rt.Cleanup(func() { _ = os.RemoveAll(n.root) })
-	n.dir, n.vault, n.text = filepath.Join(n.root, "estate"), filepath.Join(n.root, "vault"), sitePolicies
+	n.dir, n.storeDir, n.policyText = filepath.Join(n.root, "estate"), filepath.Join(n.root, "vault"), sitePolicies
 	if rapid.Bool().Draw(rt, "records images") {
-		n.text = strings.ReplaceAll(n.text, `unsaved  = "save"`, "unsaved  = \"save\"\n    config {\n      record_images = true\n    }")
+		n.policyText = strings.ReplaceAll(n.policyText, `unsaved  = "save"`, "unsaved  = \"save\"\n    config {\n      record_images = true\n    }")
 	}
-	n.settle()
-	n.build()
+	n.useEstateClock()
+	n.createEstate()
 	var err error
-	n.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: n.vault, SameFilesystem: true, Form: store.SaveFile})
+	n.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: n.storeDir, SameFilesystem: true, Form: store.SaveFile})
 	n.must(err)
 	n.ledger, err = ledger.Open(n.t.Context(), filepath.Join(n.root, "state"), ledger.Options{Clock: n.now})
 	n.must(err)
@@ -75,26 +73,25 @@ func newNights(station *station, rt *rapid.T, policy string, sum *tally) *nights
 	return n
 }
 
-// settle has the host's clock follow the estate's, and its waits be over at
-// once.
-func (n *nights) settle() {
-	n.now = func() time.Time { return n.base.Add(time.Since(n.set)) }
+// useEstateClock makes the agent's clock follow the estate's, and its waits return
+// immediately.
+func (n *soakSite) useEstateClock() {
+	n.now = func() time.Time { return n.base.Add(time.Since(n.baseReadAt)) }
 	n.after = func(time.Duration) <-chan time.Time {
-		over := make(chan time.Time, 1)
-		over <- n.now()
-		return over
+		expired := make(chan time.Time, 1)
+		expired <- n.now()
+		return expired
 	}
 }
 
-// follow sets the host's clock by the estate's. It never goes back.
-func (n *nights) follow(estate time.Time) {
+// syncClock advances the agent's clock to the estate's time.
+func (n *soakSite) syncClock(estate time.Time) {
 	if estate.After(n.now()) {
-		n.base, n.set = estate, time.Now()
+		n.base, n.baseReadAt = estate, time.Now()
 	}
 }
 
-// build makes the estate.
-func (n *nights) build() {
+func (n *soakSite) createEstate() {
 	p, err := workload.Named(rapid.SampledFrom(workload.Profiles()).Draw(n.rt, "profile"))
 	n.must(err)
 	messages := float64(rapid.SampledFrom(traffic()).Draw(n.rt, "messages a day"))
@@ -107,46 +104,46 @@ func (n *nights) build() {
 		p.Queues[i].Keep = min(p.Queues[i].Keep, traffic()[0])
 	}
 	n.queue = p.Queues[0].Name
-	where := rapid.SampledFrom(starts).Draw(n.rt, "start")
-	zone, err := time.LoadLocation(where.zone)
+	origin := rapid.SampledFrom(starts).Draw(n.rt, "start")
+	zone, err := time.LoadLocation(origin.zone)
 	n.must(err)
-	start, err := time.ParseInLocation(time.DateTime, where.start, zone)
+	start, err := time.ParseInLocation(time.DateTime, origin.start, zone)
 	n.must(err)
 	first := rapid.SampledFrom([]string{"", "AMQA099995", "AMQA999990"}).Draw(n.rt, "first receiver")
-	e, err := sim.Create(n.t.Context(), n.dir, sim.Settings{Zone: where.zone, Start: start, NoSync: true})
+	e, err := sim.Create(n.t.Context(), n.dir, sim.Settings{Zone: origin.zone, Start: start, NoSync: true})
 	n.must(err)
 	n.must(e.Add(n.t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256, FirstReceiver: first}}))
 	n.must(e.SetWorkload("ORDERS", p, rapid.Uint64().Draw(n.rt, "seed")))
 	n.target = e.Targets()[0]
-	n.base, n.set = e.Now(), time.Now()
+	n.base, n.baseReadAt = e.Now(), time.Now()
 	n.must(e.Close(n.t.Context()))
-	n.give("CRTLIB LIB(MQVAULT)", "CRTLIB LIB(SITE)")
+	n.runCL("CRTLIB LIB(MQVAULT)", "CRTLIB LIB(SITE)")
 	if n.remote = rapid.IntRange(0, 3).Draw(n.rt, "remote journal") == 0; n.remote {
-		n.give("ADDMQMJRN MQMNAME(ORDERS) RMTJRNRDB(OTHERSYS)")
+		n.runCL("ADDMQMJRN MQMNAME(ORDERS) RMTJRNRDB(OTHERSYS)")
 	}
 }
 
-func (n *nights) must(err error) {
+func (n *soakSite) must(err error) {
 	n.rt.Helper()
 	if err != nil {
 		n.rt.Fatal(err)
 	}
 }
 
-// work works on the estate by hand.
-func (n *nights) work(do func(*sim.Estate) error) {
+// withEstate opens the estate for the duration of do.
+func (n *soakSite) withEstate(do func(*sim.Estate) error) {
 	n.rt.Helper()
 	e, err := sim.Open(n.t.Context(), n.dir)
 	n.must(err)
 	err = do(e)
-	n.follow(e.Now())
+	n.syncClock(e.Now())
 	n.must(errors.Join(err, e.Close(n.t.Context())))
 }
 
-// give gives commands as an operator does.
-func (n *nights) give(commands ...string) {
+// runCL runs CL commands as an operator would.
+func (n *soakSite) runCL(commands ...string) {
 	n.rt.Helper()
-	n.work(func(e *sim.Estate) error {
+	n.withEstate(func(e *sim.Estate) error {
 		for _, text := range commands {
 			if _, err := e.CL(n.t.Context(), "ORDERS", e.Job(), text); err != nil {
 				return fmt.Errorf("%s: %w", text, err)
@@ -156,10 +153,10 @@ func (n *nights) give(commands ...string) {
 	})
 }
 
-// fault has something go wrong, and gives what was done.
-func (n *nights) fault(name string, args ...string) (done string) {
+// fault injects a fault and returns its description.
+func (n *soakSite) fault(name string, args ...string) (done string) {
 	n.rt.Helper()
-	n.work(func(e *sim.Estate) (err error) {
+	n.withEstate(func(e *sim.Estate) (err error) {
 		done, err = e.Fault(n.t.Context(), "ORDERS", name, args...)
 		return err
 	})

@@ -9,23 +9,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// silent is a plugin that plans for no queue manager's log.
-type silent struct{ keeper }
+// noLogPlugin returns plans that cover no log.
+type noLogPlugin struct{ fakePlugin }
 
-func (silent) Plan(_ context.Context, request plugins.Request, _ mq.Asker, _ func(string)) (plugins.Plan, error) {
+func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Asker, _ func(string)) (plugins.Plan, error) {
 	return plugins.Plan{Decision: recovery.Decision{Promise: request.Promise}}, nil
 }
 
-// The record of a plan tells whether it speaks of log pieces.
-func TestNoLog(t *testing.T) {
-	k := newKeepers()
-	o := order(t, manyPlugins("a", "b"), k)
-	o.Plugins = byName{k, map[string]Plugin{"b": silent{k.keeper}}}
-	record, err := Plan(t.Context(), o)
+func TestRecordSetsNoLog(t *testing.T) {
+	k := newFakeStarter()
+	o := transcriptOptions(t, policyWithPlugins("a", "b"), k)
+	o.Plugins = namedStarter{k, map[string]Plugin{"b": noLogPlugin{k.fakePlugin}}}
+	rec, err := Plan(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, target := range record.Targets {
+	for _, target := range rec.Targets {
 		if target.NoLog != (target.Plugin == "b") {
 			t.Errorf("task %s: %v", target.Task, target.NoLog)
 		}

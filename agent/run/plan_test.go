@@ -30,49 +30,49 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// keeper is a plugin that asks two questions and keeps what it is told.
-type keeper struct {
-	asked  *atomic.Int64
-	dies   *atomic.Int64   // so many plans fail as if the process had died
-	grumbl string          // a complaint about the configuration
-	meet   *sync.WaitGroup // nil, or whom a plan waits for before it asks
+// fakePlugin sends a few queries and puts the responses in its plan.
+type fakePlugin struct {
+	queries    *atomic.Int64
+	crashes    *atomic.Int64   // the number of Plan calls that fail as if the process had died
+	diagnostic string          // returned by Check
+	barrier    *sync.WaitGroup // if set, Plan waits for it before querying
 }
 
-func (k keeper) Describe() plugins.Description {
+func (k fakePlugin) Describe() plugins.Description {
 	return plugins.Description{Name: "keeper", Version: "1", Actions: []plugins.Kind{plugins.KindDelete}, Schema: schema.Schema{Fields: []schema.Field{{Name: "least", Kind: schema.Int}}}}
 }
-func (keeper) SHA256() string { return "00" }
-func (keeper) Confirms() bool { return false }
-func (keeper) Performs() bool { return false }
-func (keeper) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
-	return plugins.Result{}, errors.New("not asked for")
+func (fakePlugin) SHA256() string { return "00" }
+func (fakePlugin) Confirms() bool { return false }
+func (fakePlugin) Performs() bool { return false }
+func (fakePlugin) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
+	return plugins.Result{}, errors.New("not implemented")
 }
 
-func (keeper) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
-	return plugins.Result{}, errors.New("not asked for")
+func (fakePlugin) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+	return plugins.Result{}, errors.New("not implemented")
 }
-func (keeper) Stop() error { return nil }
+func (fakePlugin) Stop() error { return nil }
 
-func (k keeper) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
-	if k.grumbl == "" {
+func (k fakePlugin) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+	if k.diagnostic == "" {
 		return nil, nil
 	}
-	return []plugins.Complaint{{Path: "least", Text: k.grumbl}}, nil
+	return []plugins.Complaint{{Path: "least", Text: k.diagnostic}}, nil
 }
 
-func (k keeper) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	if k.dies.Add(-1) >= 0 {
+func (k fakePlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	if k.crashes.Add(-1) >= 0 {
 		return plugins.Plan{}, &pluginhost.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
 	}
 	progress("asking")
-	if k.meet != nil {
-		k.meet.Done()
-		k.meet.Wait()
+	if k.barrier != nil {
+		k.barrier.Done()
+		k.barrier.Wait()
 	}
 	space := mq.Question{Language: mq.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
 	var seen []string
 	for range 2 {
-		k.asked.Add(1)
+		k.queries.Add(1)
 		answer, err := asker.Ask(ctx, space)
 		if err != nil {
 			return plugins.Plan{}, err
@@ -80,7 +80,7 @@ func (k keeper) Plan(ctx context.Context, request plugins.Request, asker mq.Aske
 		seen = append(seen, strings.TrimSpace(string(answer.Body)))
 	}
 	if _, err := asker.Ask(ctx, mq.Question{Language: mq.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*mq.NotAnswered)) {
-		return plugins.Plan{}, fmt.Errorf("want a question that nobody answers, got %w", err)
+		return plugins.Plan{}, fmt.Errorf("want an unanswered query, got %w", err)
 	}
 	inventory := recovery.Inventory{QueueManager: request.Target.Name, Segments: []recovery.Segment{
 		{ID: recovery.SegmentID{QueueManager: request.Target.Name, Library: "LIB", Name: "AMQA000001"}, From: 1, To: 1, State: recovery.Online, Bytes: 10},
@@ -97,28 +97,27 @@ func (k keeper) Plan(ctx context.Context, request plugins.Request, asker mq.Aske
 	return plan, nil
 }
 
-// keepers starts keepers and counts them.
-type keepers struct {
-	keeper
+// fakeStarter starts fakePlugins and counts the starts.
+type fakeStarter struct {
+	fakePlugin
 	starts *atomic.Int64
 	fails  bool
 }
 
-func (k keepers) Start(context.Context, string) (Plugin, error) {
+func (k fakeStarter) Start(context.Context, string) (Plugin, error) {
 	k.starts.Add(1)
 	if k.fails {
 		return nil, errors.New("no such file")
 	}
-	return k.keeper, nil
+	return k.fakePlugin, nil
 }
 
-func newKeepers() keepers {
-	return keepers{keeper: keeper{asked: new(atomic.Int64), dies: new(atomic.Int64)}, starts: new(atomic.Int64)}
+func newFakeStarter() fakeStarter {
+	return fakeStarter{fakePlugin: fakePlugin{queries: new(atomic.Int64), crashes: new(atomic.Int64)}, starts: new(atomic.Int64)}
 }
 
-// moving is a transcript in which AMQJRNINF differs from question to
-// question.
-const moving = `>>> CLOCK 2026-05-28T02:00:00+02:00
+// changingTranscript has a different AMQJRNINF for each query.
+const changingTranscript = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QMGR QM1 ibmi
 >>> USRSPC QM1: LIB/AMQJRNINF
 first
@@ -128,14 +127,15 @@ second
 third
 `
 
-// order plans two policies of one file on the moving transcript.
-func order(t *testing.T, text string, started keepers) Order {
+// transcriptOptions returns the options to plan the policies in text on
+// changingTranscript.
+func transcriptOptions(t *testing.T, text string, started fakeStarter) Order {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "site.hcl")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	configuration, err := policies.Load(policies.Checks{Allow: usual}, file)
+	configuration, err := policies.Load(policies.Checks{Allow: defaultAllow}, file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func order(t *testing.T, text string, started keepers) Order {
 	if err != nil {
 		t.Fatal(err)
 	}
-	script, err := transcript.Parse("moving", strings.NewReader(moving), nil)
+	script, err := transcript.Parse("moving", strings.NewReader(changingTranscript), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,11 +176,10 @@ policy "two" {
 }
 `
 
-// Several policies are planned on one observation: both see the very same
-// answers, and the target is asked once.
-func TestOneObservation(t *testing.T) {
-	started := newKeepers()
-	rec, err := Plan(t.Context(), order(t, twoPolicies, started))
+// Several policies are planned from the same responses, and the target is queried once.
+func TestPoliciesShareResponses(t *testing.T) {
+	started := newFakeStarter()
+	rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, started))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,29 +194,29 @@ func TestOneObservation(t *testing.T) {
 			t.Errorf("policy %s, unanswered:\n%s", target.Policy, diff)
 		}
 	}
-	one, two := rec.Targets[0], rec.Targets[1]
-	// The host itself can't see on these answers that anything may go.
-	if one.Totals.Delete != 0 || one.Totals.Hold != 1 || two.Totals.Delete != 0 || two.Totals.Hold != 1 {
-		t.Errorf("totals %+v and %+v", one.Totals, two.Totals)
+	result, two := rec.Targets[0], rec.Targets[1]
+	// The deletion guard finds nothing eligible in these responses.
+	if result.Totals.Delete != 0 || result.Totals.Hold != 1 || two.Totals.Delete != 0 || two.Totals.Hold != 1 {
+		t.Errorf("totals %+v and %+v", result.Totals, two.Totals)
 	}
-	if !slices.ContainsFunc(one.Findings, func(f finding.Finding) bool { return f.Code == finding.GuardRefused }) || one.Segments[0].Reason != "guard-refused" {
-		t.Errorf("findings %v, segment %+v", one.Findings, one.Segments[0])
+	if !slices.ContainsFunc(result.Findings, func(f finding.Finding) bool { return f.Code == finding.GuardRefused }) || result.Segments[0].Reason != "guard-refused" {
+		t.Errorf("findings %v, segment %+v", result.Findings, result.Segments[0])
 	}
-	if want := "DLTJRNRCV JRNRCV(LIB/AMQA000001) DLTOPT(*IGNINQMSG)"; len(one.Actions) != 1 || one.Actions[0].Command != want || one.Actions[0].Outcome != "skipped" {
-		t.Errorf("actions %+v, want %s", one.Actions, want)
+	if want := "DLTJRNRCV JRNRCV(LIB/AMQA000001) DLTOPT(*IGNINQMSG)"; len(result.Actions) != 1 || result.Actions[0].Command != want || result.Actions[0].Outcome != "skipped" {
+		t.Errorf("actions %+v, want %s", result.Actions, want)
 	}
 	if !rec.DryRun || rec.Run.Mode != "plan" {
-		t.Errorf("a plan that does not say so: %+v", rec.Run)
+		t.Errorf("the record is not marked as a dry run: %+v", rec.Run)
 	}
 }
 
-// Two plugins plan for one target beside each other, on one observation all the
-// same: each waits here until the other is on its way.
-func TestTasksOfATargetBesideEachOther(t *testing.T) {
-	started := newKeepers()
-	started.meet = new(sync.WaitGroup)
-	started.meet.Add(2)
-	rec, err := Plan(t.Context(), order(t, strings.Replace(twoPolicies, `"keeper"`, `"other"`, 1), started))
+// Plugins that plan in parallel also share responses. Each waits until the other has
+// started.
+func TestParallelPluginsShareResponses(t *testing.T) {
+	started := newFakeStarter()
+	started.barrier = new(sync.WaitGroup)
+	started.barrier.Add(2)
+	rec, err := Plan(t.Context(), transcriptOptions(t, strings.Replace(twoPolicies, `"keeper"`, `"other"`, 1), started))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -231,10 +230,9 @@ func TestTasksOfATargetBesideEachOther(t *testing.T) {
 	}
 }
 
-// Identical observations give identical records, but for run.
-func TestSameObservationSameRecord(t *testing.T) {
+func TestPlanIsDeterministic(t *testing.T) {
 	text := func() string {
-		rec, err := Plan(t.Context(), order(t, twoPolicies, newKeepers()))
+		rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, newFakeStarter()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -250,14 +248,13 @@ func TestSameObservationSameRecord(t *testing.T) {
 	}
 }
 
-// A plugin that dies is started once more, and only once; the other targets
-// and policies are planned all the same.
+// A plugin that dies is restarted only once, and the other tasks are still planned.
 func TestPluginDies(t *testing.T) {
 	for _, test := range []struct{ deaths, starts, failed int }{{0, 1, 0}, {1, 2, 0}, {2, 2, 1}, {9, 2, 2}} {
 		t.Run(fmt.Sprint(test.deaths), func(t *testing.T) {
-			started := newKeepers()
-			started.dies.Store(int64(test.deaths))
-			rec, err := Plan(t.Context(), order(t, twoPolicies, started))
+			started := newFakeStarter()
+			started.crashes.Store(int64(test.deaths))
+			rec, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, started))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -280,45 +277,44 @@ func TestPluginDies(t *testing.T) {
 	}
 }
 
-// Mistakes are found before any target is asked.
-func TestMistakes(t *testing.T) {
+func TestPlanErrors(t *testing.T) {
 	t.Run("setting", func(t *testing.T) {
-		started := newKeepers()
-		_, err := Plan(t.Context(), order(t, strings.Replace(twoPolicies, "least = 3", "lest = 3", 1), started))
+		started := newFakeStarter()
+		_, err := Plan(t.Context(), transcriptOptions(t, strings.Replace(twoPolicies, "least = 3", "lest = 3", 1), started))
 		var config *ConfigError
-		if !errors.As(err, &config) || !strings.Contains(err.Error(), "site.hcl:15") || started.asked.Load() != 0 {
-			t.Errorf("error %v after %d questions, want a *ConfigError that names site.hcl:15 after none", err, started.asked.Load())
+		if !errors.As(err, &config) || !strings.Contains(err.Error(), "site.hcl:15") || started.queries.Load() != 0 {
+			t.Errorf("error %v after %d queries, want a *ConfigError that names site.hcl:15 before any", err, started.queries.Load())
 		}
 	})
-	t.Run("complaint", func(t *testing.T) {
-		started := newKeepers()
-		started.grumbl = "is odd"
-		_, err := Plan(t.Context(), order(t, twoPolicies, started))
+	t.Run("diagnostic", func(t *testing.T) {
+		started := newFakeStarter()
+		started.diagnostic = "is odd"
+		_, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, started))
 		var config *ConfigError
 		if !errors.As(err, &config) || len(config.Diagnostics) != 2 {
-			t.Fatalf("error %v, want a *ConfigError with a mistake of each policy", err)
+			t.Fatalf("error %v, want a *ConfigError with one diagnostic per policy", err)
 		}
 		if text := config.Diagnostics[1].String(); !strings.Contains(text, "site.hcl:15") || !strings.Contains(text, "is odd") {
-			t.Errorf("complaint %s, want one at site.hcl:15", text)
+			t.Errorf("diagnostic %s, want one at site.hcl:15", text)
 		}
 	})
 	t.Run("no target", func(t *testing.T) {
-		_, err := Plan(t.Context(), order(t, strings.ReplaceAll(twoPolicies, "ibmi/*", "zos/*"), newKeepers()))
+		_, err := Plan(t.Context(), transcriptOptions(t, strings.ReplaceAll(twoPolicies, "ibmi/*", "zos/*"), newFakeStarter()))
 		if !errors.Is(err, ErrNoTarget) {
 			t.Errorf("error %v, want ErrNoTarget", err)
 		}
 	})
 	t.Run("plugin", func(t *testing.T) {
-		started := newKeepers()
+		started := newFakeStarter()
 		started.fails = true
-		_, err := Plan(t.Context(), order(t, twoPolicies, started))
+		_, err := Plan(t.Context(), transcriptOptions(t, twoPolicies, started))
 		var plugin *PluginError
 		if !errors.As(err, &plugin) || plugin.Plugin != "keeper" {
 			t.Errorf("error %v, want a *PluginError", err)
 		}
 	})
 	t.Run("connection", func(t *testing.T) {
-		o := order(t, twoPolicies, newKeepers())
+		o := transcriptOptions(t, twoPolicies, newFakeStarter())
 		o.Gate = connect.Gate{}
 		rec, err := Plan(t.Context(), o)
 		if err != nil || rec.Targets[0].Error == "" {
@@ -327,8 +323,8 @@ func TestMistakes(t *testing.T) {
 	})
 }
 
-// A long chain is drawn with its ends, its recovery points and the cut, and
-// says how many are left out.
+// The chart of a long chain shows its ends, its recovery points and the cut, and counts
+// the hidden segments.
 func TestTimelineOfALongChain(t *testing.T) {
 	const n = 1000
 	inventory := recovery.Inventory{QueueManager: "QM", Needs: []recovery.Need{{Kind: recovery.Media, From: 400}, {Kind: recovery.Restart, From: 900}}}
@@ -339,15 +335,15 @@ func TestTimelineOfALongChain(t *testing.T) {
 		}
 		inventory.Segments = append(inventory.Segments, recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint(i)}, From: recovery.Position(i + 1), To: recovery.Position(i + 1), State: state})
 	}
-	picture, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.Promise{Strategy: recovery.Conservative}).Managers[0])
-	if !ok || len(picture.Points)+picture.Hidden != n || len(picture.Points) > maxChartSegments {
-		t.Fatalf("%d points, %d hidden", len(picture.Points), picture.Hidden)
+	chart, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.Promise{Strategy: recovery.Conservative}).Managers[0])
+	if !ok || len(chart.Points)+chart.Hidden != n || len(chart.Points) > maxChartSegments {
+		t.Fatalf("%d points, %d hidden", len(chart.Points), chart.Hidden)
 	}
-	if got := picture.Points[picture.Cut].Name; got != "399" {
+	if got := chart.Points[chart.Cut].Name; got != "399" {
 		t.Errorf("cut at %s, want 399", got)
 	}
 	for i, want := range []string{"399", "899"} {
-		if got := picture.Points[picture.Marks[i].Point].Name; got != want {
+		if got := chart.Points[chart.Marks[i].Point].Name; got != want {
 			t.Errorf("mark %d at %s, want %s", i, got, want)
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// history gives what the ledger answers later runs about earlier ones.
-func (s *station) history() string {
+// history returns the rows of the ledger's HISTORY response.
+func (s *testSite) history() string {
 	s.t.Helper()
 	answer, err := s.ledger.Ask(s.t.Context(), mq.Question{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuestion})
 	s.must(err)
@@ -21,13 +21,12 @@ func (s *station) history() string {
 	return lines
 }
 
-// What a recorded run saw is remembered: where the recovery points stood, and
-// since when segments are not needed. A dry run beside the ledger leaves
-// nothing in it.
-func TestSeenIsRemembered(t *testing.T) {
-	s := newStation(t, 30)
+// A recorded run stores the recovery points and since when segments have been unneeded.
+// Plan stores nothing.
+func TestSnapshotsAreRecorded(t *testing.T) {
+	s := newJournalSite(t, 30)
 	s.cl(changeReceiver, recordImages)
-	if _, err := Plan(t.Context(), s.order(connect.Plan, "unsaved")); err != nil {
+	if _, err := Plan(t.Context(), s.options(connect.Plan, "unsaved")); err != nil {
 		t.Fatal(err)
 	}
 	if known, err := s.ledger.Known(t.Context(), "ORDERS"); err != nil || known || s.history() != "" {
@@ -41,19 +40,18 @@ func TestSeenIsRemembered(t *testing.T) {
 		}
 	}
 	unneeded := strings.Count(planned, ",unneeded,")
-	record := s.run(connect.Apply, "unsaved")
-	if left := strings.Count(s.history(), ",unneeded,"); record.Targets[0].ReadBack.Deleted == 0 || left != unneeded-record.Targets[0].ReadBack.Deleted {
-		t.Errorf("%d of %d were deleted, and %d are still remembered", record.Targets[0].ReadBack.Deleted, unneeded, left)
+	rec := s.run(connect.Apply, "unsaved")
+	if left := strings.Count(s.history(), ",unneeded,"); rec.Targets[0].ReadBack.Deleted == 0 || left != unneeded-rec.Targets[0].ReadBack.Deleted {
+		t.Errorf("%d of %d were deleted, and %d are still remembered", rec.Targets[0].ReadBack.Deleted, unneeded, left)
 	}
 }
 
-// What is deleted and stands in the list again is no success, whatever the
-// system said.
-func TestListedAgain(t *testing.T) {
-	s := ready(t)
-	newest := len(s.receivers()) - 1 // of those that go: none behind it finds out
+// A delete that the system confirmed does not count if the segment is still listed.
+func TestReadBackFindsUndeletedSegment(t *testing.T) {
+	s := newReadySite(t)
+	newest := len(s.receivers()) - 1 // the last delete, so that only the read-back can notice
 	s.wrap = func(d connect.Dialer) connect.Dialer {
-		w := tamper(d)
+		w := newFaultyDialer(d)
 		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
 			if n == newest {
 				return mq.Answer{}, plugins.Done, nil
@@ -62,25 +60,24 @@ func TestListedAgain(t *testing.T) {
 		}
 		return w
 	}
-	record := s.run(connect.Apply, "unsaved")
-	target := record.Targets[0]
+	rec := s.run(connect.Apply, "unsaved")
+	target := rec.Targets[0]
 	left := s.receivers()
 	if len(left) != 2 {
 		t.Fatalf("%v are left", left)
 	}
-	if f := target.Findings[0]; !strings.Contains(f.Text, left[0]+" was deleted and is listed again") || record.Run.Outcome != InPart {
-		t.Errorf("%v, %s", f, record.Run.Outcome)
+	if f := target.Findings[0]; !strings.Contains(f.Text, left[0]+" was deleted but is still listed") || rec.Run.Outcome != InPart {
+		t.Errorf("%v, %s", f, rec.Run.Outcome)
 	}
 	if target.ReadBack.Deleted != len(target.Actions)-1 || target.ReadBack.Segments != 2 {
 		t.Errorf("%d actions: %+v", len(target.Actions), *target.ReadBack)
 	}
 }
 
-// Of the same name another receiver may be attached at once: what was deleted
-// is gone all the same.
-func TestAnotherOfItsNameIsNotListedAgain(t *testing.T) {
-	s := ready(t)
-	r := newRunner(s.order(connect.Apply, "unsaved"))
+// A new receiver may reuse the name of a deleted one.
+func TestReadBackIgnoresReusedName(t *testing.T) {
+	s := newReadySite(t)
+	r := newRunner(s.options(connect.Apply, "unsaved"))
 	a := r.newApplier(job{target: s.target})
 	seen, err := a.takeSnapshot(t.Context())
 	s.must(err)
@@ -90,8 +87,8 @@ func TestAnotherOfItsNameIsNotListedAgain(t *testing.T) {
 		a.deleted = map[recovery.SegmentID]int64{first.ID: 100}
 		a.fingerprints = map[recovery.SegmentID]string{first.ID: fingerprint}
 		s.must(a.readBack(t.Context()))
-		if back := a.record.ReadBack; back.Deleted != deleted || back.BytesFreed != int64(deleted)*100 || len(a.record.Findings) != 1-deleted {
-			t.Errorf("%q: %+v, %v", fingerprint, *back, a.record.Findings)
+		if readBack := a.record.ReadBack; readBack.Deleted != deleted || readBack.BytesFreed != int64(deleted)*100 || len(a.record.Findings) != 1-deleted {
+			t.Errorf("%q: %+v, %v", fingerprint, *readBack, a.record.Findings)
 		}
 	}
 }

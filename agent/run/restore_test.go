@@ -20,44 +20,42 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// emptied makes a station on which all but the attached receiver are in the
-// store alone, and gives the names that went, oldest first, and the store's
-// folder.
-func emptied(t *testing.T) (s *station, gone []string, vault string) {
+// newEmptiedSite returns a site whose detached receivers exist only in the store, their
+// names, oldest first, and the store's directory.
+func newEmptiedSite(t *testing.T) (s *testSite, gone []string, storeDir string) {
 	t.Helper()
-	s = newStation(t, 12)
-	vault = filepath.Join(t.TempDir(), "vault")
+	s = newJournalSite(t, 12)
+	storeDir = filepath.Join(t.TempDir(), "vault")
 	var err error
-	s.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: vault, SameFilesystem: true, Form: store.SaveFile})
+	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: storeDir, SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
-	s.cl(changeReceiver) // by hand it takes no checkpoint: the startup point is in the one before
+	s.cl(changeReceiver) // a manual change takes no checkpoint, so the startup point stays in the previous receiver
 	s.run(connect.Plan, "aggressive")
 	before := s.receivers()
-	record := s.run(connect.Apply, "aggressive")
+	rec := s.run(connect.Apply, "aggressive")
 	after := s.receivers()
 	if len(after) != 1 || len(before) < 4 {
-		t.Fatalf("%d receivers before, %d after: %v", len(before), len(after), record.Targets[0].Findings)
+		t.Fatalf("%d receivers before, %d after: %v", len(before), len(after), rec.Targets[0].Findings)
 	}
-	return s, before[:len(before)-1], vault
+	return s, before[:len(before)-1], storeDir
 }
 
-func (s *station) restore(mode connect.Mode, needed bool, segments ...string) ([]Restored, error) {
+func (s *testSite) restore(mode connect.Mode, needed bool, segments ...string) ([]Restored, error) {
 	s.t.Helper()
-	return Restore(s.t.Context(), RestoreOrder{Order: s.order(mode, "aggressive"), Target: s.target, Needed: needed, Segments: segments})
+	return Restore(s.t.Context(), RestoreOrder{Order: s.options(mode, "aggressive"), Target: s.target, Needed: needed, Segments: segments})
 }
 
-// holds gives what is held.
-func (s *station) holds() []ledger.Hold {
+func (s *testSite) holds() []ledger.Hold {
 	s.t.Helper()
 	holds, err := s.ledger.Holds(s.t.Context(), "ORDERS")
 	s.must(err)
 	return holds
 }
 
-// The restart fails for want of what the store has; what is needed comes back,
-// the newest first, is held, and the restart works.
+// A restart fails for lack of receivers. They are restored newest first and held, and the
+// restart succeeds.
 func TestRestoreNeeded(t *testing.T) {
-	s, gone, _ := emptied(t)
+	s, gone, _ := newEmptiedSite(t)
 	start := "STRMQM MQMNAME(ORDERS)"
 	s.open(func(e *sim.Estate) {
 		_, err := e.Fault(t.Context(), "ORDERS", "crash")
@@ -77,12 +75,12 @@ func TestRestoreNeeded(t *testing.T) {
 	if len(list) != len(dry) || len(list) == 0 {
 		t.Fatalf("%d restored, %d planned", len(list), len(dry))
 	}
-	for i, one := range list {
-		if one.State != plugins.Done || one.Segment != dry[i].Segment || dry[i].State != plugins.Planned || len(dry[i].Statements) != 3 {
-			t.Errorf("%+v\n%+v", one, dry[i])
+	for i, result := range list {
+		if result.State != plugins.Done || result.Segment != dry[i].Segment || dry[i].State != plugins.Planned || len(dry[i].Statements) != 3 {
+			t.Errorf("%+v\n%+v", result, dry[i])
 		}
-		if want := gone[len(gone)-1-i]; one.Segment.Name != want {
-			t.Errorf("number %d is %s, want %s: the newest first", i, one.Segment.Name, want)
+		if want := gone[len(gone)-1-i]; result.Segment.Name != want {
+			t.Errorf("number %d is %s, want %s: the newest first", i, result.Segment.Name, want)
 		}
 	}
 	holds := s.holds()
@@ -109,9 +107,9 @@ func TestRestoreNeeded(t *testing.T) {
 	}
 }
 
-// Segments by name and by range; what is there already is left alone.
+// Segments are selected by name and by range, and existing ones are skipped.
 func TestRestoreNamed(t *testing.T) {
-	s, gone, _ := emptied(t)
+	s, gone, _ := newEmptiedSite(t)
 	n := len(gone)
 	newest := gone[n-1]
 	if list, err := s.restore(connect.Apply, false, newest); err != nil || len(list) != 1 || list[0].State != plugins.Done {
@@ -135,16 +133,16 @@ func TestRestoreNamed(t *testing.T) {
 	}
 }
 
-// A copy that is damaged fails and is marked; older ones are not tried, since
-// they would not join the chain. What another store has whole is taken there.
+// A damaged copy fails and is marked. Older segments are skipped because they would not
+// join the chain. An intact copy in another store is used instead.
 func TestRestoreDamaged(t *testing.T) {
 	skipSequentialIfShort(t)
-	s, gone, vault := emptied(t)
+	s, gone, storeDir := newEmptiedSite(t)
 	n := len(gone)
 	other, err := dirstore.New(dirstore.Config{Name: "attic", Path: filepath.Join(t.TempDir(), "attic"), SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
-	copyTo(t, s.keeper.(store.Catalogue), other, gone[n-2])
-	spoil(t, filepath.Join(vault, "ORDERS.qm"), gone[n-1], gone[n-2])
+	copyTo(t, s.store.(store.Catalogue), other, gone[n-2])
+	corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), gone[n-1], gone[n-2])
 
 	list, err := s.restore(connect.Apply, false, gone[n-2]+".."+gone[n-1])
 	if err != nil || len(list) != 2 || list[0].State != plugins.Failed || !strings.Contains(list[0].Evidence, "damaged") || list[1].State != plugins.Skipped {
@@ -153,14 +151,14 @@ func TestRestoreDamaged(t *testing.T) {
 	if len(s.receivers()) != 1 || len(s.holds()) != 0 {
 		t.Error("something was restored or held")
 	}
-	for e, err := range s.keeper.(store.Catalogue).Entries(t.Context(), "ORDERS") {
+	for e, err := range s.store.(store.Catalogue).Entries(t.Context(), "ORDERS") {
 		if s.must(err); e.Manifest.Segment == gone[n-1] && e.Problem == nil {
-			t.Error("the damage is not written down")
+			t.Error("the damage is not recorded in the manifest")
 		}
 	}
 
-	order := RestoreOrder{Order: s.order(connect.Apply, "aggressive"), Target: s.target, Segments: []string{gone[n-2]}}
-	order.Keepers = map[string]store.Store{"vault": s.keeper, "attic": other}
+	order := RestoreOrder{Order: s.options(connect.Apply, "aggressive"), Target: s.target, Segments: []string{gone[n-2]}}
+	order.Keepers = map[string]store.Store{"vault": s.store, "attic": other}
 	order.Stores["attic"] = order.Stores["vault"]
 	list, err = Restore(t.Context(), order)
 	if err != nil || len(list) != 1 || list[0].State != plugins.Done || list[0].Copy.Store != "attic" {
@@ -188,17 +186,17 @@ func copyTo(t *testing.T, from store.Catalogue, to store.Store, name string) {
 	}
 }
 
-// spoil changes a byte of the copies of segments.
-func spoil(t *testing.T, folder string, names ...string) {
+// corruptCopies changes a byte in the copies of the named segments.
+func corruptCopies(t *testing.T, dir string, names ...string) {
 	t.Helper()
-	entries, err := os.ReadDir(folder)
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, e := range entries {
 		for _, name := range names {
 			if strings.Contains(e.Name(), name) && !strings.HasSuffix(e.Name(), ".json") {
-				file := filepath.Join(folder, e.Name())
+				file := filepath.Join(dir, e.Name())
 				content, err := os.ReadFile(file)
 				if err != nil {
 					t.Fatal(err)
@@ -212,15 +210,14 @@ func spoil(t *testing.T, folder string, names ...string) {
 	}
 }
 
-// While another has the lease of the target nothing is restored; a gate that
-// only plans hands out no writer.
-func TestRestoreAlone(t *testing.T) {
-	s, gone, _ := emptied(t)
+// A restore needs the target's lease, unless it is a dry run.
+func TestRestoreRequiresLease(t *testing.T) {
+	s, gone, _ := newEmptiedSite(t)
 	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: ApplyTask, By: "an apply", For: time.Minute})
 	s.must(err)
 	var held *ledger.Held
 	if _, err := s.restore(connect.Apply, true); !errors.As(err, &held) || held.By != "an apply" {
-		t.Errorf("error %v, want that it is held", err)
+		t.Errorf("error %v, want *ledger.Held", err)
 	}
 	if list, err := s.restore(connect.Plan, false, gone[0]); err != nil || list[0].State != plugins.Planned {
 		t.Errorf("a dry run needs no lease: %v, %v", list, err)
@@ -228,7 +225,7 @@ func TestRestoreAlone(t *testing.T) {
 	s.must(lease.Release(t.Context(), "done"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	order := RestoreOrder{Order: s.order(connect.Apply, "aggressive"), Target: s.target, Needed: true}
+	order := RestoreOrder{Order: s.options(connect.Apply, "aggressive"), Target: s.target, Needed: true}
 	if _, err := Restore(ctx, order); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
@@ -237,13 +234,12 @@ func TestRestoreAlone(t *testing.T) {
 	}
 }
 
-// A restore that died leaves its record open, and a save file. The next one
-// ends the record and takes the file away. A save file of the site's own that
-// has the name of the receiver stays.
-func TestRestoreAfterDeath(t *testing.T) {
-	s, gone, _ := emptied(t)
+// A restore closes the record of one that crashed and deletes its save file. The site's
+// own save file with the receiver's name is kept.
+func TestRestoreCleansUpAfterCrash(t *testing.T) {
+	s, gone, _ := newEmptiedSite(t)
 	newest := gone[len(gone)-1]
-	dead := &restorer{runner: newRunner(s.order(connect.Plan, "aggressive"))}
+	dead := &restorer{runner: newRunner(s.options(connect.Plan, "aggressive"))}
 	dead.opts = RestoreOrder{Order: dead.Order, Target: s.target, Segments: []string{newest}}
 	seen, wanted, _, err := dead.selectSegments(t.Context())
 	s.must(err)
@@ -255,9 +251,9 @@ func TestRestoreAfterDeath(t *testing.T) {
 	if err != nil || len(list) != 1 || list[0].State != plugins.Done {
 		t.Fatalf("%+v, %v", list, err)
 	}
-	record, err := s.ledger.Run(t.Context(), dead.ID)
-	if err != nil || record.Run.Outcome != Interrupted || record.Targets[0].Actions[0].Outcome != string(plugins.Unknown) {
-		t.Errorf("%+v, %v", record.Run, err)
+	rec, err := s.ledger.Run(t.Context(), dead.ID)
+	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != string(plugins.Unknown) {
+		t.Errorf("%+v, %v", rec.Run, err)
 	}
 	files, err := filepath.Glob(filepath.Join(s.dir, "systems", "*", "QSYS.LIB", "MQVAULT.LIB", "*.SAVF"))
 	if err != nil || len(files) != 1 || filepath.Base(files[0]) != newest+".SAVF" {
@@ -265,9 +261,8 @@ func TestRestoreAfterDeath(t *testing.T) {
 	}
 }
 
-// Whatever is asked for by name, only copies of the stores come of it, each
-// once, newest first.
-func FuzzRestoreNames(f *testing.F) {
+// Any arguments select only stored segments, newest first and without duplicates.
+func FuzzSelectByName(f *testing.F) {
 	for _, seed := range []string{"AMQA000001", "LIB/AMQA000001..AMQA000003", "..", "../../etc/passwd", "AMQA000003..AMQA000001", "/", "OTHER/AMQA000002..LIB/AMQA000003", "AMQA000001@1970-01-01T00:00:00", "LIB/AMQA000002@.."} {
 		f.Add(seed, "AMQA000002")
 	}
@@ -281,7 +276,7 @@ func FuzzRestoreNames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, second string) {
 		list, err := selectByName(all, []string{first, second})
 		if err != nil && list != nil {
-			t.Error("a list beside an error")
+			t.Error("both a list and an error")
 		}
 		for i := 1; i < len(list); i++ {
 			if !list[i].opened.Before(list[i-1].opened.Time) {

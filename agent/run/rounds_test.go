@@ -17,63 +17,63 @@ import (
 	"github.com/mqhk/mqhk/plugins/journal"
 )
 
-// commander plans one command before the deletes of the journal plugin, and
-// says what became of it as it is told to.
-type commander struct {
-	first bool // the deletes wait for the command
-	served
-	text    string
-	again   bool          // plan anew after it
-	custom  bool          // do it itself
-	within  time.Duration // a minute if it is zero
-	tries   string        // a command that it has not planned
-	says    func(n int) (plugins.Result, error)
-	asked   *int
-	planned *[]plugins.Request
+// commandPlugin adds a command, and an alert that depends on it, to the journal plugin's
+// plan.
+type commandPlugin struct {
+	blocksDeletes bool // the deletes wait for the command
+	journalAdapter
+	text         string
+	again        bool          // ask for another round
+	custom       bool          // perform the command as a custom action
+	timeout      time.Duration // one minute if zero
+	unplanned    string        // a command to try that is not in the plan
+	confirm      func(n int) (plugins.Result, error)
+	confirmCalls *int
+	requests     *[]plugins.Request
 }
 
-func newCommander(text string) commander {
-	return commander{text: text, asked: new(int), planned: new([]plugins.Request)}
+func newCommandPlugin(text string) commandPlugin {
+	return commandPlugin{text: text, confirmCalls: new(int), requests: new([]plugins.Request)}
 }
 
-func (c commander) Describe() plugins.Description {
+func (c commandPlugin) Describe() plugins.Description {
 	d := journal.Plugin{Version: "1"}.Describe()
 	d.Actions = []plugins.Kind{plugins.KindDelete, plugins.KindCommand, plugins.KindCustom, plugins.KindAlert}
 	return d
 }
 
-func (c commander) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	*c.planned = append(*c.planned, request)
-	plan, err := c.served.Plan(ctx, request, asker, progress)
+func (c commandPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	*c.requests = append(*c.requests, request)
+	plan, err := c.journalAdapter.Plan(ctx, request, asker, progress)
 	if err != nil || request.Round > 1 {
 		return plan, err
 	}
 	a := plugins.Action{ID: "do", Kind: plugins.KindCommand, QueueManager: "ORDERS", Object: "ORDERS",
-		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.text}, Within: cmp.Or(c.within, time.Minute)}
+		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.text}, Within: cmp.Or(c.timeout, time.Minute)}
 	if c.custom {
 		a.Kind = plugins.KindCustom
 	}
-	follows := plugins.Action{ID: "tell", Kind: plugins.KindAlert, Object: "ORDERS", After: []string{"do"}}
-	if c.first && len(plan.Actions) > 0 {
+	alert := plugins.Action{ID: "tell", Kind: plugins.KindAlert, Object: "ORDERS", After: []string{"do"}}
+	if c.blocksDeletes && len(plan.Actions) > 0 {
 		plan.Actions[0].After = append(plan.Actions[0].After, a.ID)
 	}
-	plan.Actions = append([]plugins.Action{a, follows}, plan.Actions...)
+	plan.Actions = append([]plugins.Action{a, alert}, plan.Actions...)
 	plan.Again = c.again
 	return plan, nil
 }
 
-func (c commander) Confirms() bool { return c.says != nil }
+func (c commandPlugin) Confirms() bool { return c.confirm != nil }
 
-func (c commander) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
-	*c.asked++
-	return c.says(*c.asked)
+func (c commandPlugin) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
+	*c.confirmCalls++
+	return c.confirm(*c.confirmCalls)
 }
 
-func (c commander) Performs() bool { return c.custom }
+func (c commandPlugin) Performs() bool { return c.custom }
 
-func (c commander) Perform(ctx context.Context, a plugins.Action, _ mq.Asker, do func(context.Context, plugins.Command) (mq.Answer, error), _ func(string)) (plugins.Result, error) {
-	if c.tries != "" {
-		if _, err := do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.tries}); err == nil {
+func (c commandPlugin) Perform(ctx context.Context, a plugins.Action, _ mq.Asker, do func(context.Context, plugins.Command) (mq.Answer, error), _ func(string)) (plugins.Result, error) {
+	if c.unplanned != "" {
+		if _, err := do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: c.unplanned}); err == nil {
 			return plugins.Result{}, errors.New("another command was sent")
 		}
 	}
@@ -83,8 +83,9 @@ func (c commander) Perform(ctx context.Context, a plugins.Action, _ mq.Asker, do
 	return plugins.Result{State: plugins.Done, Evidence: "did it"}, nil
 }
 
-// at once: a wait is over as soon as it begins, and is counted.
-func (s *station) atOnce() *[]time.Duration {
+// fakeWaits makes waits return immediately and advance the clock. It returns their
+// durations.
+func (s *testSite) fakeWaits() *[]time.Duration {
 	var waits []time.Duration
 	var shift time.Duration
 	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
@@ -98,22 +99,22 @@ func (s *station) atOnce() *[]time.Duration {
 	return &waits
 }
 
-// The five results of a confirm: done, failed, pending, retry, unknown. What
-// waits for the command is done only when it is; what does not goes on.
+// Actions that depend on a command run only if it is confirmed as done. Independent
+// actions run regardless.
 func TestConfirm(t *testing.T) {
 	result := func(state plugins.State) (plugins.Result, error) {
 		return plugins.Result{State: state, After: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}
-	// What names a time far away is asked, and sent, again when its own is over.
+	// A long retry delay is capped at the action's timeout.
 	inAYear := func(state plugins.State) (plugins.Result, error) {
 		return plugins.Result{State: state, After: 365 * 24 * time.Hour, Evidence: "see you"}, nil
 	}
 	tests := []struct {
-		name  string
-		says  func(n int) (plugins.Result, error)
-		want  string
-		waits int
-		sent  int // receivers that the command attached
+		name    string
+		confirm func(n int) (plugins.Result, error)
+		want    string
+		waits   int
+		sent    int // receivers that the command attached
 	}{
 		{"done", func(int) (plugins.Result, error) { return result(plugins.Done) }, "done done", 0, 1},
 		{"failed", func(int) (plugins.Result, error) { return result(plugins.Failed) }, "failed skipped", 0, 1},
@@ -122,39 +123,39 @@ func TestConfirm(t *testing.T) {
 			return result(map[bool]plugins.State{true: plugins.Pending, false: plugins.Done}[n < 4])
 		}, "done done", 3, 1},
 		{"pending for ever", func(int) (plugins.Result, error) { return result(plugins.Pending) }, "unknown skipped", 12, 1},
-		{"pending, until in a year", func(int) (plugins.Result, error) { return inAYear(plugins.Pending) }, "unknown skipped", 1, 1},
-		{"to be sent again in a year", func(n int) (plugins.Result, error) {
+		{"pending with a long delay", func(int) (plugins.Result, error) { return inAYear(plugins.Pending) }, "unknown skipped", 1, 1},
+		{"retry with a long delay", func(n int) (plugins.Result, error) {
 			return inAYear(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
 		}, "done done", 1, 2},
-		{"to be sent again, then done", func(n int) (plugins.Result, error) {
+		{"retry, then done", func(n int) (plugins.Result, error) {
 			return result(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
 		}, "done done", 1, 2},
-		{"to be sent again for ever", func(int) (plugins.Result, error) { return result(plugins.Retry) }, "failed skipped", 3, 3},
-		{"can't tell", func(int) (plugins.Result, error) { return plugins.Result{}, errors.New("the plugin is gone") }, "unknown skipped", 0, 1},
-		{"says something that is no outcome", func(int) (plugins.Result, error) { return result("perhaps") }, "unknown skipped", 0, 1},
-		{"has no opinion", nil, "done done", 0, 1},
+		{"retry for ever", func(int) (plugins.Result, error) { return result(plugins.Retry) }, "failed skipped", 3, 3},
+		{"error", func(int) (plugins.Result, error) { return plugins.Result{}, errors.New("the plugin is gone") }, "unknown skipped", 0, 1},
+		{"invalid state", func(int) (plugins.Result, error) { return result("perhaps") }, "unknown skipped", 0, 1},
+		{"no Confirm", nil, "done done", 0, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := ready(t)
-			waits := s.atOnce()
-			plugin := newCommander(changeReceiver)
-			plugin.says = test.says
+			s := newReadySite(t)
+			waits := s.fakeWaits()
+			plugin := newCommandPlugin(changeReceiver)
+			plugin.confirm = test.confirm
 			s.plugin = plugin
 			before := s.receivers()
-			record := s.run(connect.Apply, "unsaved")
-			got := inOrder(record)
+			rec := s.run(connect.Apply, "unsaved")
+			got := actionOutcomes(rec)
 			if !strings.HasPrefix(got, test.want) || len(*waits) != test.waits {
-				t.Errorf("%d waits, outcomes %s, want %s: %s", len(*waits), got, test.want, record.Targets[0].Actions[0].Evidence)
+				t.Errorf("%d waits, outcomes %s, want %s: %s", len(*waits), got, test.want, rec.Targets[0].Actions[0].Evidence)
 			}
 			for _, wait := range *waits {
 				if wait > time.Minute {
 					t.Errorf("it waited for %s", wait)
 				}
 			}
-			deletes := len(record.Targets[0].Actions) - 2
+			deletes := len(rec.Targets[0].Actions) - 2
 			if strings.Count(got, "done") != deletes+strings.Count(test.want, "done") {
-				t.Errorf("what does not wait for it did not go on: %s", got)
+				t.Errorf("independent actions did not run: %s", got)
 			}
 			if after := s.receivers(); len(after) != len(before)-deletes+test.sent {
 				t.Errorf("it was sent %d times, want %d", len(after)-len(before)+deletes, test.sent)
@@ -163,38 +164,36 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
-// A custom action can send its own command, and no other.
-func TestPerform(t *testing.T) {
-	s := ready(t)
-	plugin := newCommander(changeReceiver)
+func TestCustomAction(t *testing.T) {
+	s := newReadySite(t)
+	plugin := newCommandPlugin(changeReceiver)
 	plugin.custom = true
 	s.plugin = plugin
-	record := s.run(connect.Apply, "unsaved")
-	if record.Run.Outcome != Applied || record.Targets[0].Actions[0].Evidence != "did it" {
-		t.Errorf("%s: %s", record.Run.Outcome, record.Targets[0].Actions[0].Evidence)
+	rec := s.run(connect.Apply, "unsaved")
+	if rec.Run.Outcome != Applied || rec.Targets[0].Actions[0].Evidence != "did it" {
+		t.Errorf("%s: %s", rec.Run.Outcome, rec.Targets[0].Actions[0].Evidence)
 	}
 }
 
-// One that performs something else than it planned is believed in nothing, were
-// it a command that harms nobody or its own in other words: it was not sent, what
-// became of the action is not known, and the rest is not done.
-func TestPerformsAnother(t *testing.T) {
+// If a custom action tries to send anything but its planned command, even a harmless one,
+// that is not sent, the action's outcome is unknown and the run stops.
+func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 	for _, other := range []string{recordImages, "CRTLIB LIB(ELSEWHERE)", changeReceiver + " "} {
 		t.Run(other, func(t *testing.T) {
-			s := ready(t)
-			plugin := newCommander(changeReceiver)
-			plugin.custom, plugin.first, plugin.tries = true, true, other
+			s := newReadySite(t)
+			plugin := newCommandPlugin(changeReceiver)
+			plugin.custom, plugin.blocksDeletes, plugin.unplanned = true, true, other
 			s.plugin = plugin
 			before := s.receivers()
-			record := s.run(connect.Apply, "unsaved")
-			target := record.Targets[0]
-			if f := target.Findings[0]; f.Code != finding.QuestionRefused || !strings.Contains(f.Text, "not the action's own command") {
+			rec := s.run(connect.Apply, "unsaved")
+			target := rec.Targets[0]
+			if f := target.Findings[0]; f.Code != finding.QuestionRefused || !strings.Contains(f.Text, "not the command that was planned") {
 				t.Errorf("findings %v", target.Findings)
 			}
-			if got := inOrder(record); !strings.HasPrefix(got, "unknown skipped") || strings.Contains(got, "done") || record.Run.Outcome != InPart {
-				t.Errorf("%s: outcomes %s", record.Run.Outcome, got)
+			if got := actionOutcomes(rec); !strings.HasPrefix(got, "unknown skipped") || strings.Contains(got, "done") || rec.Run.Outcome != InPart {
+				t.Errorf("%s: outcomes %s", rec.Run.Outcome, got)
 			}
-			// Its own command was sent, as it was planned: nothing else happened.
+			// Only the planned command was sent.
 			if after := s.receivers(); len(after) != len(before)+1 || after[0] != before[0] {
 				t.Errorf("receivers %v, before %v", after, before)
 			}
@@ -202,26 +201,25 @@ func TestPerformsAnother(t *testing.T) {
 	}
 }
 
-// A plan that asks for it is made again after its actions, with their
-// results, a bounded number of times; a dry run is one round.
+// A plugin that asks for another round gets the earlier results. A dry run has one round.
 func TestRounds(t *testing.T) {
-	s := ready(t)
+	s := newReadySite(t)
 	s.advance(20)
-	plugin := newCommander(recordImages)
+	plugin := newCommandPlugin(recordImages)
 	plugin.again = true
 	s.plugin = plugin
 	s.run(connect.Plan, "unsaved")
-	if len(*plugin.planned) != 1 {
-		t.Fatalf("a dry run plans %d times", len(*plugin.planned))
+	if len(*plugin.requests) != 1 {
+		t.Fatalf("a dry run plans %d times", len(*plugin.requests))
 	}
 	before := s.receivers()
-	*plugin.planned = nil
-	record := s.run(connect.Apply, "unsaved")
-	target := record.Targets[0]
-	if record.Run.Outcome != Applied || len(*plugin.planned) != 2 {
-		t.Fatalf("%s after %d plans: %v", record.Run.Outcome, len(*plugin.planned), target.Findings)
+	*plugin.requests = nil
+	rec := s.run(connect.Apply, "unsaved")
+	target := rec.Targets[0]
+	if rec.Run.Outcome != Applied || len(*plugin.requests) != 2 {
+		t.Fatalf("%s after %d plans: %v", rec.Run.Outcome, len(*plugin.requests), target.Findings)
 	}
-	second := (*plugin.planned)[1]
+	second := (*plugin.requests)[1]
 	if second.Round != 2 || len(second.Earlier) == 0 || second.Earlier[0].Action != "do" || second.Earlier[0].State != plugins.Done {
 		t.Errorf("the second request: %+v", second)
 	}
@@ -229,7 +227,7 @@ func TestRounds(t *testing.T) {
 	ids := map[string]bool{}
 	for _, a := range target.Actions {
 		if ids[a.ID] {
-			t.Errorf("%s stands twice", a.ID)
+			t.Errorf("duplicate action ID %s", a.ID)
 		}
 		ids[a.ID] = true
 		if strings.HasPrefix(a.ID, "2:delete") {
@@ -237,72 +235,67 @@ func TestRounds(t *testing.T) {
 		}
 	}
 	if later == 0 || len(s.receivers()) != len(before)-target.ReadBack.Deleted {
-		t.Errorf("the images let nothing more go:\n%s", outcomes(target))
+		t.Errorf("the second round deleted nothing:\n%s", outcomes(target))
 	}
 }
 
-// A command of which nobody knows what became of it is not sent again, and the
-// run goes on without it.
 func TestUnknownCommandIsNotSentAgain(t *testing.T) {
-	s := ready(t)
-	plugin := newCommander(changeReceiver)
-	plugin.says = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Unknown, Evidence: "fog"}, nil }
+	s := newReadySite(t)
+	plugin := newCommandPlugin(changeReceiver)
+	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Unknown, Evidence: "fog"}, nil }
 	s.plugin = plugin
 	s.run(connect.Apply, "unsaved")
 	before := s.receivers()
-	record := s.run(connect.Apply, "unsaved")
-	target := record.Targets[0]
+	rec := s.run(connect.Apply, "unsaved")
+	target := rec.Targets[0]
 	if !hasFinding(target, finding.OutcomeUnknown) || target.Actions[0].Outcome != "skipped" || !strings.Contains(target.Actions[0].Evidence, "fog") {
 		t.Errorf("%v: %+v", target.Findings, target.Actions[0])
 	}
 	if len(s.receivers()) != len(before) {
 		t.Error("it was sent again")
 	}
-	// Now the plugin can tell: it is done, and may be sent again.
-	plugin.says = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "clear"}, nil }
+	// Once the plugin confirms the earlier command, it can be sent again.
+	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "clear"}, nil }
 	s.plugin = plugin
-	if record := s.run(connect.Apply, "unsaved"); record.Run.Outcome != Applied || len(s.receivers()) != len(before)+1 {
-		t.Errorf("%s: %v", record.Run.Outcome, record.Targets[0].Findings)
+	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(s.receivers()) != len(before)+1 {
+		t.Errorf("%s: %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
-// The limits of a policy hold for a run as a whole, whatever number of rounds
-// it has.
-func TestLimitsOverRounds(t *testing.T) {
+func TestLimitsSpanRounds(t *testing.T) {
 	for _, limit := range []string{"max_deletes = 3", "max_percent = 70"} {
 		t.Run(limit, func(t *testing.T) {
-			s := ready(t)
+			s := newReadySite(t)
 			s.advance(40)
-			s.text = strings.Replace(s.text, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      %s\n    }", limit), 1)
-			plugin := newCommander(recordImages)
+			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      %s\n    }", limit), 1)
+			plugin := newCommandPlugin(recordImages)
 			plugin.again = true
 			s.plugin = plugin
 			before := len(s.receivers())
-			record := s.run(connect.Apply, "unsaved")
-			deleted := record.Targets[0].ReadBack.Deleted
-			most := map[string]int{"max_deletes = 3": 3, "max_percent = 70": before * 70 / 100}[limit]
-			if deleted == 0 || deleted > most {
-				t.Errorf("%d of %d deleted, at most %d: %s", deleted, before, most, inOrder(record))
+			rec := s.run(connect.Apply, "unsaved")
+			deleted := rec.Targets[0].ReadBack.Deleted
+			maxDeleted := map[string]int{"max_deletes = 3": 3, "max_percent = 70": before * 70 / 100}[limit]
+			if deleted == 0 || deleted > maxDeleted {
+				t.Errorf("%d of %d deleted, at most %d: %s", deleted, before, maxDeleted, actionOutcomes(rec))
 			}
 		})
 	}
 }
 
-// What can go does not wait for a command that has to be confirmed for long.
 func TestDeletesDoNotWaitForCommands(t *testing.T) {
-	s := ready(t)
-	h := s.watch()
-	left := -1
-	plugin := newCommander(changeReceiver)
+	s := newReadySite(t)
+	h := s.spyOnWriter()
+	deletedBefore := -1
+	plugin := newCommandPlugin(changeReceiver)
 	removed := 0
 	h.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
-	plugin.says = func(int) (plugins.Result, error) {
-		left = removed
+	plugin.confirm = func(int) (plugins.Result, error) {
+		deletedBefore = removed
 		return plugins.Result{State: plugins.Done, Evidence: "attached"}, nil
 	}
 	s.plugin = plugin
 	s.run(connect.Apply, "unsaved")
-	if left <= 0 {
-		t.Errorf("%d were deleted before the command was confirmed", left)
+	if deletedBefore <= 0 {
+		t.Errorf("%d were deleted before the command was confirmed", deletedBefore)
 	}
 }

@@ -11,9 +11,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Many actions that are skipped for one reason are one warning; each has its
-// outcome and the reason in the record all the same.
-func TestSkippedForOneReason(t *testing.T) {
+// Each skipped action has its result in the record, but only one warning is logged.
+func TestSkipAllLogsOnce(t *testing.T) {
 	for n, want := range map[int]string{0: "", 1: "outcome=skipped evidence=why", 3: "actions=3 first=S0.LOG evidence=why"} {
 		var out bytes.Buffer
 		a := &applier{runner: &runner{Order: Order{Log: slog.New(slog.NewTextHandler(&out, nil))}}, results: map[string]plugins.Result{}, actionIndex: map[string]int{}, record: &record.Target{}}

@@ -13,22 +13,22 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 )
 
-// together starts plugins only when so many starts are on their way.
-type together struct {
-	keeper
+// barrierStarter completes a start only when n starts are in progress.
+type barrierStarter struct {
+	fakePlugin
 	wait    *sync.WaitGroup
 	fails   map[string]error
-	started *sync.Map // how often, by name
+	started *sync.Map // by name
 	running *atomic.Int64
 }
 
-func newTogether(n int, fails map[string]error) together {
-	k := together{keeper: newKeepers().keeper, wait: new(sync.WaitGroup), fails: fails, started: new(sync.Map), running: new(atomic.Int64)}
+func newBarrierStarter(n int, fails map[string]error) barrierStarter {
+	k := barrierStarter{fakePlugin: newFakeStarter().fakePlugin, wait: new(sync.WaitGroup), fails: fails, started: new(sync.Map), running: new(atomic.Int64)}
 	k.wait.Add(n)
 	return k
 }
 
-func (k together) Start(ctx context.Context, name string) (Plugin, error) {
+func (k barrierStarter) Start(ctx context.Context, name string) (Plugin, error) {
 	k.wait.Done()
 	all := make(chan struct{})
 	go func() { k.wait.Wait(); close(all) }()
@@ -46,19 +46,19 @@ func (k together) Start(ctx context.Context, name string) (Plugin, error) {
 		return nil, err
 	}
 	k.running.Add(1)
-	return counted{k.keeper, k.running}, nil
+	return countedPlugin{k.fakePlugin, k.running}, nil
 }
 
-// counted is a plugin that counts how many run.
-type counted struct {
-	keeper
+// countedPlugin decrements a counter when it is stopped.
+type countedPlugin struct {
+	fakePlugin
 	running *atomic.Int64
 }
 
-func (c counted) Stop() error { c.running.Add(-1); return nil }
+func (c countedPlugin) Stop() error { c.running.Add(-1); return nil }
 
-// manyPlugins is a policy with two tasks for each of these plugins.
-func manyPlugins(names ...string) string {
+// policyWithPlugins returns a policy with two tasks for each plugin.
+func policyWithPlugins(names ...string) string {
 	var b strings.Builder
 	b.WriteString("policy \"many\" {\n")
 	for _, name := range names {
@@ -69,23 +69,20 @@ func manyPlugins(names ...string) string {
 	return b.String() + "}\n"
 }
 
-// The plugins of a run are started at the same time, each once, and all are
-// ended with it.
-func TestPluginsStartTogether(t *testing.T) {
-	k := newTogether(3, nil)
-	o := order(t, manyPlugins("a", "b", "c"), newKeepers())
+func TestPluginsStartInParallel(t *testing.T) {
+	k := newBarrierStarter(3, nil)
+	o := transcriptOptions(t, policyWithPlugins("a", "b", "c"), newFakeStarter())
 	o.Plugins = k
-	record, err := Plan(t.Context(), o)
+	rec, err := Plan(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(record.Targets) != 6 || len(record.Run.Plugins) != 3 || k.running.Load() != 0 {
-		t.Errorf("%d targets, plugins %v, %d left running", len(record.Targets), record.Run.Plugins, k.running.Load())
+	if len(rec.Targets) != 6 || len(rec.Run.Plugins) != 3 || k.running.Load() != 0 {
+		t.Errorf("%d targets, plugins %v, %d left running", len(rec.Targets), rec.Run.Plugins, k.running.Load())
 	}
 }
 
-// What tells that a process is gone, and what does not.
-func TestDied(t *testing.T) {
+func TestPluginDied(t *testing.T) {
 	limit := &pluginhost.LimitError{Plugin: "x", What: "bytes"}
 	for _, test := range []struct {
 		err  error
@@ -95,7 +92,7 @@ func TestDied(t *testing.T) {
 		{&pluginhost.CrashError{Plugin: "x"}, true},
 		{&PluginError{"x", &pluginhost.CrashError{Plugin: "x"}}, true},
 		{fmt.Errorf("plugin x: Plan: %w", pluginhost.ErrStopped), true},
-		{limit, true}, // of its memory: the host has ended it
+		{limit, true}, // the host killed it at its memory limit
 		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: limit}, false},
 		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: errors.New("no")}, false},
 		{&pluginhost.DeadlineError{Plugin: "x", Call: "Plan"}, false},

@@ -32,23 +32,23 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// station is a simulated estate with one queue manager, its store and its
-// ledger: all that a run needs, and real.
-type station struct {
-	t      *testing.T
-	dir    string // of the estate
-	text   string // of the policies
-	target mq.Target
-	ledger *ledger.Ledger
-	keeper store.Store
-	vault  string // its folder
-	plugin Plugin // in place of the journal plugin
-	wrap   func(connect.Dialer) connect.Dialer
-	now    func() time.Time
-	after  func(time.Duration) <-chan time.Time
-	binds  func(mq.Target) []Binding
-	allow  map[string]policies.Capabilities // in place of what is usual
-	runs   int
+// testSite is a simulated IBM i queue manager with a real store and ledger. The fixtures
+// for the other platforms embed it.
+type testSite struct {
+	t           *testing.T
+	dir         string // of the estate
+	policyText  string
+	target      mq.Target
+	ledger      *ledger.Ledger
+	store       store.Store
+	storeDir    string
+	plugin      Plugin // replaces the journal plugin
+	wrap        func(connect.Dialer) connect.Dialer
+	now         func() time.Time
+	after       func(time.Duration) <-chan time.Time
+	constraints func(mq.Target) []Binding
+	allow       map[string]policies.Capabilities // replaces defaultAllow
+	runs        int
 }
 
 const sitePolicies = `
@@ -86,11 +86,11 @@ policy "aggressive" {
 }
 `
 
-// newStation makes an estate in which a queue manager has worked for some
-// hours, with small receivers.
-func newStation(t *testing.T, hours int) *station {
+// newJournalSite returns a site whose queue manager has run for some hours with small
+// receivers.
+func newJournalSite(t *testing.T, hours int) *testSite {
 	t.Helper()
-	s := &station{t: t, dir: filepath.Join(t.TempDir(), "estate"), text: sitePolicies, now: time.Now}
+	s := &testSite{t: t, dir: filepath.Join(t.TempDir(), "estate"), policyText: sitePolicies, now: time.Now}
 	testrun.Fixture(t, fmt.Sprint("station ", hours), s.dir, func() {
 		start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 		e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
@@ -109,8 +109,8 @@ func newStation(t *testing.T, hours int) *station {
 	s.must(err)
 	s.target = e.Targets()[0]
 	s.must(e.Close(t.Context()))
-	s.vault = filepath.Join(t.TempDir(), "vault")
-	s.keeper, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.vault, SameFilesystem: true, Form: store.SaveFile})
+	s.storeDir = filepath.Join(t.TempDir(), "vault")
+	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir, SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
 	s.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{Clock: func() time.Time { return s.now() }})
 	s.must(err)
@@ -118,24 +118,24 @@ func newStation(t *testing.T, hours int) *station {
 	return s
 }
 
-func (s *station) must(err error) {
+func (s *testSite) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// open works on the estate by hand.
-func (s *station) open(work func(*sim.Estate)) {
+// open opens the estate for the duration of do.
+func (s *testSite) open(do func(*sim.Estate)) {
 	s.t.Helper()
 	e, err := sim.Open(s.t.Context(), s.dir)
 	s.must(err)
-	work(e)
+	do(e)
 	s.must(e.Close(s.t.Context()))
 }
 
-// cl gives commands as an operator does.
-func (s *station) cl(commands ...string) {
+// cl runs CL commands as an operator would.
+func (s *testSite) cl(commands ...string) {
 	s.t.Helper()
 	s.open(func(e *sim.Estate) {
 		job := e.Job()
@@ -147,7 +147,7 @@ func (s *station) cl(commands ...string) {
 	})
 }
 
-func (s *station) advance(hours int) {
+func (s *testSite) advance(hours int) {
 	s.t.Helper()
 	s.open(func(e *sim.Estate) {
 		_, err := e.Advance(s.t.Context(), time.Duration(hours)*time.Hour, nil)
@@ -155,19 +155,19 @@ func (s *station) advance(hours int) {
 	})
 }
 
-// images are what a site does now and then, so that the points move.
+// Together these commands advance the recovery points.
 const (
 	changeReceiver = "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"
 	recordImages   = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
 )
 
-// receivers gives the names of those that are on the system, oldest first.
-func (s *station) receivers() []string {
+// receivers returns the names of the receivers on the system, oldest first.
+func (s *testSite) receivers() []string {
 	s.t.Helper()
 	e, err := sim.Look(s.t.Context(), s.dir)
 	s.must(err)
 	defer func() { s.must(e.Close(s.t.Context())) }()
-	facts, err := ibmi.ReadJournal(s.t.Context(), bare{e}, s.target)
+	facts, err := ibmi.ReadJournal(s.t.Context(), statelessEstate{e}, s.target)
 	s.must(err)
 	var names []string
 	for _, r := range facts.Receivers {
@@ -176,30 +176,30 @@ func (s *station) receivers() []string {
 	return names
 }
 
-// bare answers as an estate does, and knows nothing of the host.
-type bare struct{ *sim.Estate }
+// statelessEstate answers queries about the agent's state with no rows.
+type statelessEstate struct{ *sim.Estate }
 
-func (b bare) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (b statelessEstate) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
 		return mq.Answer{At: b.Now()}, nil
 	}
 	return b.Estate.Ask(ctx, q)
 }
 
-// order makes the order of one run.
-func (s *station) order(mode connect.Mode, policy string) Order {
+// options returns the options of one run.
+func (s *testSite) options(mode connect.Mode, policy string) Order {
 	s.t.Helper()
 	file := filepath.Join(s.t.TempDir(), "site.hcl")
-	s.must(os.WriteFile(file, []byte(s.text), 0o600))
+	s.must(os.WriteFile(file, []byte(s.policyText), 0o600))
 	allow := s.allow
 	if allow == nil {
-		allow = usual
+		allow = defaultAllow
 	}
 	configuration, err := policies.Load(policies.Checks{Allow: allow}, file)
 	s.must(err)
 	chosen, err := configuration.Find(policy)
 	s.must(err)
-	keepers := map[string]store.Store{"vault": s.keeper}
+	backends := map[string]store.Store{"vault": s.store}
 	dial := ibmidriver.Dial(simconn.NewEstates().Transport(s.dir, "ORDERS"))
 	if s.wrap != nil {
 		dial = s.wrap(dial)
@@ -208,71 +208,70 @@ func (s *station) order(mode connect.Mode, policy string) Order {
 	return Order{
 		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: chosen, Targets: []mq.Target{s.target},
 		Stores:  map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
-		Keepers: keepers, Ledger: s.ledger,
-		Gate:      connect.New(mode, map[string]connect.Dialer{"ORDERS": connect.Hosted(dial, Knowledge{s.ledger, keepers})}),
-		Simulated: []string{"ORDERS"}, Plugins: inProcess{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Binds: constraintsOrNone(s.binds),
+		Keepers: backends, Ledger: s.ledger,
+		Gate:      connect.New(mode, map[string]connect.Dialer{"ORDERS": connect.Hosted(dial, Knowledge{s.ledger, backends})}),
+		Simulated: []string{"ORDERS"}, Plugins: inProcessStarter{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Binds: constraintsOrNone(s.constraints),
 	}
 }
 
-// run carries out a policy; an apply is preceded by the plan that makes the
-// target known.
-func (s *station) run(mode connect.Mode, policy string) record.Record {
+// run runs a policy and fails the test on an error.
+func (s *testSite) run(mode connect.Mode, policy string) record.Record {
 	s.t.Helper()
-	record, err := Run(s.t.Context(), s.order(mode, policy))
+	rec, err := Run(s.t.Context(), s.options(mode, policy))
 	s.must(err)
-	return record
+	return rec
 }
 
-// inProcess starts plugins in this process.
-type inProcess struct{ other Plugin }
+// inProcessStarter returns the given plugin, or else the journal plugin.
+type inProcessStarter struct{ plugin Plugin }
 
-func (p inProcess) Start(context.Context, string) (Plugin, error) {
-	if p.other != nil {
-		return p.other, nil
+func (p inProcessStarter) Start(context.Context, string) (Plugin, error) {
+	if p.plugin != nil {
+		return p.plugin, nil
 	}
-	return served{journal.Plugin{Version: "1"}}, nil
+	return journalAdapter{journal.Plugin{Version: "1"}}, nil
 }
 
-// served is the journal plugin as a run sees it.
-type served struct{ journal.Plugin }
+// journalAdapter runs the journal plugin in the test process.
+type journalAdapter struct{ journal.Plugin }
 
-func (served) SHA256() string { return "00" }
-func (served) Stop() error    { return nil }
-func (served) Performs() bool { return false }
-func (served) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+func (journalAdapter) SHA256() string { return "00" }
+func (journalAdapter) Stop() error    { return nil }
+func (journalAdapter) Performs() bool { return false }
+func (journalAdapter) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
 	return nil, nil
 }
 
-func (p served) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	return p.Plugin.Plan(ctx, request, asHost{asker, progress})
+func (p journalAdapter) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	return p.Plugin.Plan(ctx, request, testHost{asker, progress})
 }
 
-func (p served) Confirms() bool {
+func (p journalAdapter) Confirms() bool {
 	_, ok := any(p.Plugin).(plugins.Confirmer)
 	return ok
 }
 
-func (p served) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
+func (p journalAdapter) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
 	confirmer, ok := any(p.Plugin).(plugins.Confirmer)
 	if !ok {
-		return plugins.Result{}, errors.New("it can't confirm")
+		return plugins.Result{}, errors.New("not implemented")
 	}
-	return confirmer.Confirm(ctx, action, asHost{asker, progress})
+	return confirmer.Confirm(ctx, action, testHost{asker, progress})
 }
 
-func (served) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
-	return plugins.Result{}, errors.New("it performs nothing")
+func (journalAdapter) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+	return plugins.Result{}, errors.New("not implemented")
 }
 
-type asHost struct {
+type testHost struct {
 	mq.Asker
-	say func(string)
+	progress func(string)
 }
 
-func (h asHost) Progress(_, _ int64, what string) { h.say(what) }
-func (asHost) Log() *slog.Logger                  { return slog.New(slog.DiscardHandler) }
+func (h testHost) Progress(_, _ int64, message string) { h.progress(message) }
+func (testHost) Log() *slog.Logger                     { return slog.New(slog.DiscardHandler) }
 
-// outcomes writes the actions of a record as "delete AMQA000001 done".
+// outcomes formats the actions of a record as "delete AMQA000001 done", one per line.
 func outcomes(t record.Target) string {
 	var b strings.Builder
 	for _, a := range t.Actions {

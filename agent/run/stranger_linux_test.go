@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// dieLeavingAChild starts a child in a session of its own, writes down which it
-// is, and is killed.
-func dieLeavingAChild() {
+// dieLeavingChild starts a child in its own session, writes its PID to the marker file
+// and kills this process.
+func dieLeavingChild() {
 	child := exec.Command("sleep", "600")
 	child.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	err := child.Start()
@@ -29,18 +29,18 @@ func dieLeavingAChild() {
 	select {}
 }
 
-// A plugin whose process is killed in the middle of a plan is started once more
-// and plans; when the run is over, what the first one left is gone too.
+// A plugin that is killed while planning is restarted, and its child is gone after the
+// run.
 func TestPluginIsKilled(t *testing.T) {
 	marker := filepath.Join(t.TempDir(), "child")
-	o := order(t, onePolicy, newKeepers())
-	started := newProcesses("dies once", envMarker+"="+marker)
+	o := transcriptOptions(t, onePolicy, newFakeStarter())
+	started := newProcessStarter("dies once", envMarker+"="+marker)
 	o.Plugins = started
-	record, err := Plan(t.Context(), o)
+	rec, err := Plan(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if target := record.Targets[0]; target.Error != "" || started.starts.Load() != 2 {
+	if target := rec.Targets[0]; target.Error != "" || started.starts.Load() != 2 {
 		t.Errorf("%d starts: %s", started.starts.Load(), target.Error)
 	}
 	text, err := os.ReadFile(marker)

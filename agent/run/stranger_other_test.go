@@ -4,5 +4,5 @@ package run
 
 import "os"
 
-// dieLeavingAChild is killed; no child can escape it in a way that is tested here.
-func dieLeavingAChild() { os.Exit(1) }
+// dieLeavingChild only exits, because orphans are tested on Linux only.
+func dieLeavingChild() { os.Exit(1) }

@@ -22,58 +22,58 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// envStranger makes the test binary a plugin process that behaves as it says;
-// envMarker names a file in which it leaves what the test is to know.
+// envBehaviour makes the test binary run as a plugin with the given behaviour. envMarker
+// names a file through which it reports to the test.
 const (
-	envStranger = "MQHK_TEST_STRANGER"
-	envMarker   = "MQHK_TEST_MARKER"
+	envBehaviour = "MQHK_TEST_PLUGIN_BEHAVIOUR"
+	envMarker    = "MQHK_TEST_MARKER"
 )
 
-// beStranger serves the plugin that the environment asks for, if it does.
-func beStranger() {
-	behaviour := os.Getenv(envStranger)
+// servePluginIfRequested runs the test binary as a plugin if envBehaviour is set.
+func servePluginIfRequested() {
+	behaviour := os.Getenv(envBehaviour)
 	switch {
 	case behaviour == "":
 		return
 	case strings.HasPrefix(behaviour, "lie "):
-		serve.Plugin(stranger{behaviour: behaviour, journal: true})
+		serve.Plugin(externalPlugin{behaviour: behaviour, journal: true})
 	default:
-		serve.Plugin(stranger{behaviour: behaviour})
+		serve.Plugin(externalPlugin{behaviour: behaviour})
 	}
 	os.Exit(0)
 }
 
-// stranger is a plugin in a process of its own.
-type stranger struct {
+// externalPlugin is a plugin that runs in its own process.
+type externalPlugin struct {
 	behaviour string
-	journal   bool // it takes the place of the journal plugin
+	journal   bool // it replaces the journal plugin
 }
 
-func (s stranger) Describe() plugins.Description {
+func (s externalPlugin) Describe() plugins.Description {
 	if s.journal {
-		d := liar{}.Describe()
+		d := hostilePlugin{}.Describe()
 		d.Languages = mq.Languages()
 		return d
 	}
 	return plugins.Description{Name: "keeper", Version: "1", Languages: mq.Languages(), Actions: []plugins.Kind{plugins.KindDelete}}
 }
 
-func (s stranger) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
+func (s externalPlugin) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
 	if s.journal {
 		plan, err := journal.Plugin{Version: "1"}.Plan(ctx, request, h)
-		if i := slices.IndexFunc(hostile(), func(l lie) bool { return "lie "+l.name == s.behaviour }); err == nil && i >= 0 {
-			hostile()[i].lie(ctx, &plan, h)
+		if i := slices.IndexFunc(allBadPlans(), func(l badPlan) bool { return "lie "+l.name == s.behaviour }); err == nil && i >= 0 {
+			allBadPlans()[i].corrupt(ctx, &plan, h)
 		}
 		return plan, err
 	}
 	switch s.behaviour {
-	case "asks tricks":
-		return plugins.Plan{}, askTricks(ctx, request.Target.Name, h)
+	case "sends injected queries":
+		return plugins.Plan{}, sendInjectedQueries(ctx, request.Target.Name, h)
 	case "dies once":
 		if _, err := os.Stat(os.Getenv(envMarker)); err != nil {
-			dieLeavingAChild()
+			dieLeavingChild()
 		}
-	case "says an error":
+	case "returns an error":
 		return plugins.Plan{}, errors.New("I do not like " + request.Target.Name)
 	case "hangs":
 		<-ctx.Done()
@@ -81,17 +81,15 @@ func (s stranger) Plan(ctx context.Context, request plugins.Request, h plugins.H
 	return plugins.Plan{}, nil
 }
 
-// hostile are all plans that must not be carried out.
-func hostile() []lie { return slices.Concat(malformed, outside, tricks) }
+func allBadPlans() []badPlan { return slices.Concat(malformedPlans, disallowedPlans, injectionPlans) }
 
-// tricks are questions that hold more than a question, as plans that ask them.
-var tricks = []lie{{"tricks", finding.QuestionRefused, "", func(ctx context.Context, _ *plugins.Plan, asker mq.Asker) {
-	_ = askTricks(ctx, "ORDERS", asker)
+// injectionPlans send injectedQueries while planning.
+var injectionPlans = []badPlan{{"injected queries", finding.QuestionRefused, "", func(ctx context.Context, _ *plugins.Plan, asker mq.Asker) {
+	_ = sendInjectedQueries(ctx, "ORDERS", asker)
 }}}
 
-// trickyQuestions are texts in which a second command, or what is no display,
-// stands behind something that is one.
-var trickyQuestions = []mq.Question{
+// injectedQueries look read-only but contain a second command or a change.
+var injectedQueries = []mq.Question{
 	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\nSET LOG ARCHIVED(S0000001.LOG)"},
 	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\r\nRESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000001.LOG)"},
 	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\rALTER QMGR"},
@@ -141,9 +139,9 @@ var trickyQuestions = []mq.Question{
 	{Language: "SHELL", Text: "dspmq"},
 }
 
-// askTricks asks every tricky question. The error says which was not refused.
-func askTricks(ctx context.Context, qmgr string, asker mq.Asker) error {
-	for _, q := range trickyQuestions {
+// sendInjectedQueries returns an error if any of injectedQueries is not refused.
+func sendInjectedQueries(ctx context.Context, qmgr string, asker mq.Asker) error {
+	for _, q := range injectedQueries {
 		q.QueueManager = qmgr
 		if _, err := asker.Ask(ctx, q); !errors.As(err, new(*mq.Refused)) {
 			return fmt.Errorf("%s %q was not refused: %w", q.Language, q.Text, err)
@@ -152,41 +150,41 @@ func askTricks(ctx context.Context, qmgr string, asker mq.Asker) error {
 	return nil
 }
 
-// processes starts strangers, each in its process, and counts them.
-type processes struct {
+// processStarter starts externalPlugins and counts the starts.
+type processStarter struct {
 	behaviour string
 	env       []string
 	settings  pluginhost.Settings
 	starts    *atomic.Int64
 }
 
-func newProcesses(behaviour string, env ...string) processes {
-	return processes{behaviour, env, pluginhost.Settings{}, new(atomic.Int64)}
+func newProcessStarter(behaviour string, env ...string) processStarter {
+	return processStarter{behaviour, env, pluginhost.Settings{}, new(atomic.Int64)}
 }
 
-func (p processes) Start(ctx context.Context, name string) (Plugin, error) {
+func (p processStarter) Start(ctx context.Context, name string) (Plugin, error) {
 	p.starts.Add(1)
 	source := pluginhost.SelfExec(name)
-	source.Env = append([]string{envStranger + "=" + p.behaviour}, p.env...)
+	source.Env = append([]string{envBehaviour + "=" + p.behaviour}, p.env...)
 	process, err := pluginhost.Start(ctx, source, p.settings)
 	if err != nil {
 		return nil, err
 	}
-	return inProcessOfItsOwn{process}, nil
+	return processAdapter{process}, nil
 }
 
-// inProcessOfItsOwn is a plugin process as a run sees it.
-type inProcessOfItsOwn struct{ *pluginhost.Process }
+// processAdapter adapts a plugin process to the Plugin interface.
+type processAdapter struct{ *pluginhost.Process }
 
-func (p inProcessOfItsOwn) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, _ func(string)) (plugins.Plan, error) {
+func (p processAdapter) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, _ func(string)) (plugins.Plan, error) {
 	return p.Process.Plan(ctx, request, asker, pluginhost.Events{})
 }
 
-func (p inProcessOfItsOwn) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, _ func(string)) (plugins.Result, error) {
+func (p processAdapter) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, _ func(string)) (plugins.Result, error) {
 	return p.Process.Confirm(ctx, action, asker, pluginhost.Events{})
 }
 
-func (p inProcessOfItsOwn) Perform(ctx context.Context, action plugins.Action, asker mq.Asker,
+func (p processAdapter) Perform(ctx context.Context, action plugins.Action, asker mq.Asker,
 	do func(context.Context, plugins.Command) (mq.Answer, error), _ func(string)) (plugins.Result, error) {
 	return p.Process.Perform(ctx, action, asker, do, pluginhost.Events{})
 }
@@ -200,41 +198,37 @@ policy "one" {
 }
 `
 
-// No question with more in it than a question gets to a target: each is refused,
-// the finding says so, and nothing of the plan is done.
-func TestTrickyQuestionsOfAProcess(t *testing.T) {
-	o := order(t, onePolicy, newKeepers())
-	o.Plugins = newProcesses("asks tricks")
-	record, err := Plan(t.Context(), o)
+func TestInjectedQueriesAreRefused(t *testing.T) {
+	o := transcriptOptions(t, onePolicy, newFakeStarter())
+	o.Plugins = newProcessStarter("sends injected queries")
+	rec, err := Plan(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := record.Targets[0]
+	target := rec.Targets[0]
 	if target.Error != "" || len(target.Unanswered) > 0 {
-		t.Errorf("%s; asked of the target: %v", target.Error, target.Unanswered)
+		t.Errorf("%s; sent to the target: %v", target.Error, target.Unanswered)
 	}
-	more := fmt.Sprintf("so are %d more questions", len(trickyQuestions)-maxListedRefusals)
+	more := fmt.Sprintf("%d more queries were refused", len(injectedQueries)-maxListedRefusals)
 	if f := target.Findings; len(f) <= maxListedRefusals || f[0].Code != finding.QuestionRefused || !strings.Contains(f[maxListedRefusals].Text, more) {
-		t.Errorf("findings %v, want %d and that %s", f, maxListedRefusals, more)
+		t.Errorf("findings %v, want %d and then %q", f, maxListedRefusals, more)
 	}
 }
 
-// What a plugin in a process of its own plans beyond what is allowed, with a
-// command in disguise or for another's log, is not done in part: neither by a dry
-// run nor by an apply, and the estate is left as it was, byte by byte.
+// Bad plans from a real plugin process are blocked entirely, and the estate is unchanged.
 func TestHostileProcess(t *testing.T) {
-	manyProcesses(t)
-	s := newStation(t, 30)
+	skipProcessesIfShort(t)
+	s := newJournalSite(t, 30)
 	s.cl(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
-	before := digest(t, s.dir)
-	for _, l := range hostile() {
+	before := hashTree(t, s.dir)
+	for _, l := range allBadPlans() {
 		for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-			o := s.order(mode, "conservative")
-			o.Plugins = newProcesses("lie " + l.name)
-			record, err := Run(t.Context(), o)
+			o := s.options(mode, "conservative")
+			o.Plugins = newProcessStarter("lie " + l.name)
+			rec, err := Run(t.Context(), o)
 			s.must(err)
-			target := record.Targets[0]
+			target := rec.Targets[0]
 			if len(target.Findings) == 0 && target.Failure != FailedPlugin || len(target.Findings) > 0 && target.Findings[0].Code != l.code {
 				t.Errorf("%s: %s: findings %v", l.name, target.Error, target.Findings)
 			}
@@ -245,13 +239,13 @@ func TestHostileProcess(t *testing.T) {
 			}
 		}
 	}
-	if digest(t, s.dir) != before {
+	if hashTree(t, s.dir) != before {
 		t.Error("something has changed in the estate")
 	}
 }
 
-// thousand is a transcript of so many targets.
-func thousand(t *testing.T, n int) *transcript.Transcript {
+// transcriptWithTargets returns a transcript with n targets.
+func transcriptWithTargets(t *testing.T, n int) *transcript.Transcript {
 	t.Helper()
 	var b strings.Builder
 	b.WriteString(">>> CLOCK 2026-05-28T02:00:00+02:00\n")
@@ -268,68 +262,66 @@ func thousand(t *testing.T, n int) *transcript.Transcript {
 // One run over 1,000 targets starts its plugin once.
 func TestThousandTargetsOneStart(t *testing.T) {
 	const n = 1000
-	script := thousand(t, n)
+	script := transcriptWithTargets(t, n)
 	dial := map[string]connect.Dialer{}
 	for _, target := range script.Targets() {
 		dial[target.Name] = replay.Dial(script)
 	}
-	o := order(t, onePolicy, newKeepers())
-	started := newProcesses("plans nothing")
+	o := transcriptOptions(t, onePolicy, newFakeStarter())
+	started := newProcessStarter("plans nothing")
 	o.Targets, o.Gate, o.Plugins = script.Targets(), connect.New(connect.Plan, dial), started
-	record, err := Plan(t.Context(), o)
+	rec, err := Plan(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(record.Targets) != n || started.starts.Load() != 1 || len(record.Run.Plugins) != 1 {
-		t.Errorf("%d targets by %d starts of %v", len(record.Targets), started.starts.Load(), record.Run.Plugins)
+	if len(rec.Targets) != n || started.starts.Load() != 1 || len(rec.Run.Plugins) != 1 {
+		t.Errorf("%d targets by %d starts of %v", len(rec.Targets), started.starts.Load(), rec.Run.Plugins)
 	}
-	for _, target := range record.Targets {
+	for _, target := range rec.Targets {
 		if target.Error != "" {
 			t.Fatalf("%s: %s", target.Name, target.Error)
 		}
 	}
 }
 
-// A plugin that says an error, or does not end in time, lives: it is not started
-// again, and what it says is the error of the target. The limit is that of the
-// starter's settings.
-func TestPluginThatFailsIsNotStartedAgain(t *testing.T) {
-	for behaviour, says := range map[string]string{"says an error": "I do not like QM1", "hangs": "did not end within"} {
-		o := order(t, onePolicy, newKeepers())
-		started := newProcesses(behaviour)
+// A plugin that returns an error or times out is still running and is not restarted.
+func TestFailingPluginIsNotRestarted(t *testing.T) {
+	for behaviour, want := range map[string]string{"returns an error": "I do not like QM1", "hangs": "did not end within"} {
+		o := transcriptOptions(t, onePolicy, newFakeStarter())
+		started := newProcessStarter(behaviour)
 		if behaviour == "hangs" {
 			started.settings.CallLimit = time.Second
 		}
 		o.Plugins = started
-		record, err := Plan(t.Context(), o)
+		rec, err := Plan(t.Context(), o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if target := record.Targets[0]; target.Failure != FailedPlugin || !strings.Contains(target.Error, says) || started.starts.Load() != 1 {
+		if target := rec.Targets[0]; target.Failure != FailedPlugin || !strings.Contains(target.Error, want) || started.starts.Load() != 1 {
 			t.Errorf("%s: %d starts, %s: %s", behaviour, started.starts.Load(), target.Failure, target.Error)
 		}
 	}
 }
 
-// The time that a run has is the time that its plugins have. Here the plugin is the
-// first to see that it is over, and hands in what it has by then: that is no plan.
-func TestDeadlineGoesThrough(t *testing.T) {
-	o := order(t, onePolicy, newKeepers())
-	o.Plugins = newProcesses("hangs")
+// The run's deadline is passed to its plugins. Here the plugin notices it first and
+// returns a partial plan, which must not be accepted.
+func TestDeadlineIsPassedToPlugin(t *testing.T) {
+	o := transcriptOptions(t, onePolicy, newFakeStarter())
+	o.Plugins = newProcessStarter("hangs")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
-	if _, err := Plan(lagging{ctx, 100 * time.Millisecond}, o); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := Plan(laggingContext{ctx, 100 * time.Millisecond}, o); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v", err)
 	}
 }
 
-// lagging is a context whose timer fires late, as on a machine that is busy.
-type lagging struct {
+// laggingContext is canceled later than its deadline, as on a busy machine.
+type laggingContext struct {
 	context.Context
-	by time.Duration
+	lag time.Duration
 }
 
-func (l lagging) Deadline() (time.Time, bool) {
+func (l laggingContext) Deadline() (time.Time, bool) {
 	end, limited := l.Context.Deadline()
-	return end.Add(-l.by), limited
+	return end.Add(-l.lag), limited
 }

@@ -16,113 +16,109 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// byPlugin gives what became of the tasks of each plugin: "done", or the error.
-func byPlugin(record record.Record) map[string][]string {
-	said := make(map[string][]string)
-	for _, t := range record.Targets {
-		word := "planned"
+// resultsByPlugin returns "planned" or the error of each task, by plugin.
+func resultsByPlugin(rec record.Record) map[string][]string {
+	results := make(map[string][]string)
+	for _, t := range rec.Targets {
+		result := "planned"
 		if t.Error != "" {
-			word = t.Failure + ": " + t.Error
+			result = t.Failure + ": " + t.Error
 		}
-		said[t.Plugin] = append(said[t.Plugin], word)
+		results[t.Plugin] = append(results[t.Plugin], result)
 	}
-	return said
+	return results
 }
 
-// Case 72: plugins that can't be started fail their own tasks, each with its
-// reason; those of the others are planned.
-func TestPluginsThatCantBeStarted(t *testing.T) {
-	k := newTogether(4, map[string]error{"b": errors.New("it printed \"loading\""), "d": errors.New("it is not locked")})
-	o := order(t, manyPlugins("a", "b", "c", "d"), newKeepers())
+// A plugin that cannot be started fails only its own tasks.
+func TestStartFailureAffectsOnlyOwnTasks(t *testing.T) {
+	k := newBarrierStarter(4, map[string]error{"b": errors.New("it printed \"loading\""), "d": errors.New("it is not locked")})
+	o := transcriptOptions(t, policyWithPlugins("a", "b", "c", "d"), newFakeStarter())
 	o.Plugins = k
-	record, err := Plan(t.Context(), o)
-	if err != nil || k.running.Load() != 0 || len(record.Run.Plugins) != 2 || record.Run.Outcome != Failed {
-		t.Fatalf("error %v, %d left running, plugins %v, outcome %s", err, k.running.Load(), record.Run.Plugins, record.Run.Outcome)
+	rec, err := Plan(t.Context(), o)
+	if err != nil || k.running.Load() != 0 || len(rec.Run.Plugins) != 2 || rec.Run.Outcome != Failed {
+		t.Fatalf("error %v, %d left running, plugins %v, outcome %s", err, k.running.Load(), rec.Run.Plugins, rec.Run.Outcome)
 	}
-	said := byPlugin(record)
+	results := resultsByPlugin(rec)
 	for name, want := range map[string]string{
 		"a": "planned", "b": `plugin: plugin b: it printed "loading"`, "c": "planned", "d": "plugin: plugin d: it is not locked",
 	} {
-		if got := said[name]; len(got) != 2 || got[0] != want || got[1] != want {
+		if got := results[name]; len(got) != 2 || got[0] != want || got[1] != want {
 			t.Errorf("plugin %s: %q, want twice %q", name, got, want)
 		}
 	}
 }
 
-// Where none can be started the run has nothing to do: the error tells of each,
-// the record too, and no target is asked.
+// If no plugin can be started, the error lists them all and no target is queried.
 func TestNoPluginCanBeStarted(t *testing.T) {
-	k := newTogether(2, map[string]error{"b": errors.New("no such file"), "d": errors.New("it is not locked")})
-	o := order(t, manyPlugins("b", "d"), newKeepers())
+	k := newBarrierStarter(2, map[string]error{"b": errors.New("no such file"), "d": errors.New("it is not locked")})
+	o := transcriptOptions(t, policyWithPlugins("b", "d"), newFakeStarter())
 	o.Plugins = k
-	record, err := Plan(t.Context(), o)
+	rec, err := Plan(t.Context(), o)
 	if !errors.As(err, new(*PluginError)) || err.Error() != "plugin b: no such file\nplugin d: it is not locked" {
 		t.Errorf("error %v", err)
 	}
-	if len(record.Targets) != 4 || k.asked.Load() != 0 {
-		t.Errorf("%d targets, %d questions", len(record.Targets), k.asked.Load())
+	if len(rec.Targets) != 4 || k.queries.Load() != 0 {
+		t.Errorf("%d targets, %d queries", len(rec.Targets), k.queries.Load())
 	}
 }
 
-// fickle is a plugin whose calls fail as they are told.
-type fickle struct {
-	keeper
+// failingPlugin fails Check or Plan with the errors of the given functions.
+type failingPlugin struct {
+	fakePlugin
 	check, plan func() error
 }
 
-func (f fickle) Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error) {
+func (f failingPlugin) Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error) {
 	if f.check != nil {
 		return nil, f.check()
 	}
-	return f.keeper.Check(ctx, request)
+	return f.fakePlugin.Check(ctx, request)
 }
 
-func (f fickle) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (f failingPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
 	if f.plan != nil {
 		return plugins.Plan{}, f.plan()
 	}
-	return f.keeper.Plan(ctx, request, asker, progress)
+	return f.fakePlugin.Plan(ctx, request, asker, progress)
 }
 
-// byName starts a plugin of its own for some names, and a keeper for the others.
-type byName struct {
-	keepers
+// namedStarter returns the given plugins by name, and a fakePlugin for other names.
+type namedStarter struct {
+	fakeStarter
 	plugins map[string]Plugin
 }
 
-func (n byName) Start(ctx context.Context, name string) (Plugin, error) {
+func (n namedStarter) Start(ctx context.Context, name string) (Plugin, error) {
 	if p, ok := n.plugins[name]; ok {
 		return p, nil
 	}
-	return n.keepers.Start(ctx, name)
+	return n.fakeStarter.Start(ctx, name)
 }
 
-// The check of a configuration that fails is the failure of that plugin alone.
-func TestCheckThatFails(t *testing.T) {
+func TestCheckFailureAffectsOnlyOwnTasks(t *testing.T) {
 	for name, failure := range map[string]error{
-		"said":  &pluginhost.PluginError{Plugin: "b", Call: "Check", Err: errors.New("no")},
+		"error": &pluginhost.PluginError{Plugin: "b", Call: "Check", Err: errors.New("no")},
 		"died":  &pluginhost.CrashError{Plugin: "b", Call: "Check", Exit: "exit status 2"},
 		"hangs": &pluginhost.DeadlineError{Plugin: "b", Call: "Check", After: time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newKeepers()
-			o := order(t, manyPlugins("a", "b"), k)
-			o.Plugins = byName{k, map[string]Plugin{"b": fickle{keeper: k.keeper, check: func() error { return failure }}}}
-			record, err := Plan(t.Context(), o)
+			k := newFakeStarter()
+			o := transcriptOptions(t, policyWithPlugins("a", "b"), k)
+			o.Plugins = namedStarter{k, map[string]Plugin{"b": failingPlugin{fakePlugin: k.fakePlugin, check: func() error { return failure }}}}
+			rec, err := Plan(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)
 			}
-			said := byPlugin(record)
-			if want := fmt.Sprintf("plugin: plugin b: %v", failure); said["a"][1] != "planned" || said["b"][0] != want || said["b"][1] != want {
-				t.Errorf("%q, want %q", said, want)
+			results := resultsByPlugin(rec)
+			if want := fmt.Sprintf("plugin: plugin b: %v", failure); results["a"][1] != "planned" || results["b"][0] != want || results["b"][1] != want {
+				t.Errorf("%q, want %q", results, want)
 			}
 		})
 	}
 }
 
-// A plugin that hangs is waited for twice in a run. Its other tasks are not
-// tried, and say why; those of others are planned.
-func TestPluginThatHangs(t *testing.T) {
+// After two timeouts a plugin's other tasks are skipped. Other plugins are not affected.
+func TestPluginSkippedAfterTimeouts(t *testing.T) {
 	for _, call := range []string{"Check", "Plan"} {
 		t.Run(call, func(t *testing.T) {
 			var calls atomic.Int64
@@ -130,26 +126,26 @@ func TestPluginThatHangs(t *testing.T) {
 				calls.Add(1)
 				return &pluginhost.DeadlineError{Plugin: "b", Call: call, After: time.Minute}
 			}
-			k := newKeepers()
-			slow := fickle{keeper: k.keeper, plan: hang}
+			k := newFakeStarter()
+			slow := failingPlugin{fakePlugin: k.fakePlugin, plan: hang}
 			if call == "Check" {
 				slow.check = hang
 			}
-			text := manyPlugins("a", "b") + strings.Replace(manyPlugins("b"), `"many"`, `"more"`, 1)
-			o := order(t, text, k)
-			o.Plugins = byName{k, map[string]Plugin{"b": slow}}
-			record, err := Plan(t.Context(), o)
+			text := policyWithPlugins("a", "b") + strings.Replace(policyWithPlugins("b"), `"many"`, `"more"`, 1)
+			o := transcriptOptions(t, text, k)
+			o.Plugins = namedStarter{k, map[string]Plugin{"b": slow}}
+			rec, err := Plan(t.Context(), o)
 			if err != nil || calls.Load() != 2 {
 				t.Fatalf("error %v, %d calls, want 2", err, calls.Load())
 			}
-			said := byPlugin(record)
-			if len(said["a"]) != 2 || said["a"][1] != "planned" || len(said["b"]) != 4 {
-				t.Fatalf("%q", said)
+			results := resultsByPlugin(rec)
+			if len(results["a"]) != 2 || results["a"][1] != "planned" || len(results["b"]) != 4 {
+				t.Fatalf("%q", results)
 			}
-			for i, got := range said["b"] {
+			for i, got := range results["b"] {
 				want := "plugin: plugin b: plugin b: " + call + " did not end within 1m0s"
 				if i > 1 {
-					want = "plugin: plugin b: not tried on this target: in this run it did not answer in time 2 times"
+					want = "plugin: plugin b: skipped on this target after 2 timeouts in this run"
 				}
 				if got != want {
 					t.Errorf("task %d: %s, want %s", i, got, want)
@@ -159,39 +155,39 @@ func TestPluginThatHangs(t *testing.T) {
 	}
 }
 
-// locked starts the journal plugin, and nothing else.
-type locked struct{ inProcess }
+// journalOnlyStarter fails to start any plugin but journal.
+type journalOnlyStarter struct{ inProcessStarter }
 
-func (l locked) Start(ctx context.Context, name string) (Plugin, error) {
+func (l journalOnlyStarter) Start(ctx context.Context, name string) (Plugin, error) {
 	if name != "journal" {
 		return nil, errors.New("it is not locked")
 	}
-	return l.inProcess.Start(ctx, name)
+	return l.inProcessStarter.Start(ctx, name)
 }
 
-// An apply does what the plugins plan that there are. What could not be tried is
-// in the ledger with its reason, and its firing can be claimed again.
-func TestApplyBesideAPluginThatCantBeStarted(t *testing.T) {
-	s := ready(t)
-	s.text += strings.ReplaceAll(manyPlugins("stranger"), `policy "many"`, `policy "others"`)
-	order := s.order(connect.Apply, "unsaved")
-	order.Policies = append(order.Policies, s.order(connect.Apply, "others").Policies...)
-	order.Plugins, order.Key = locked{}, "2026-06-02T02:00:00+02:00"
-	record, err := Run(t.Context(), order)
+// An apply runs the plugins that start. The other tasks are recorded with their error,
+// and their scheduled run can be retried.
+func TestApplyWithUnstartablePlugin(t *testing.T) {
+	s := newReadySite(t)
+	s.policyText += strings.ReplaceAll(policyWithPlugins("third-party"), `policy "many"`, `policy "others"`)
+	order := s.options(connect.Apply, "unsaved")
+	order.Policies = append(order.Policies, s.options(connect.Apply, "others").Policies...)
+	order.Plugins, order.Key = journalOnlyStarter{}, "2026-06-02T02:00:00+02:00"
+	rec, err := Run(t.Context(), order)
 	s.must(err)
-	said := byPlugin(record)
-	if !strings.Contains(outcomes(record.Targets[0]), " done\n") || said["journal"][0] != "planned" {
-		t.Errorf("the journal plugin: %q\n%s", said, outcomes(record.Targets[0]))
+	results := resultsByPlugin(rec)
+	if !strings.Contains(outcomes(rec.Targets[0]), " done\n") || results["journal"][0] != "planned" {
+		t.Errorf("the journal plugin: %q\n%s", results, outcomes(rec.Targets[0]))
 	}
-	kept, err := s.ledger.Run(t.Context(), record.Run.ID)
+	recorded, err := s.ledger.Run(t.Context(), rec.Run.ID)
 	s.must(err)
-	if got := byPlugin(kept)["stranger"]; len(got) != 2 || got[1] != "plugin: plugin stranger: it is not locked" {
+	if got := resultsByPlugin(recorded)["third-party"]; len(got) != 2 || got[1] != "plugin: plugin third-party: it is not locked" {
 		t.Errorf("in the ledger: %q", got)
 	}
-	order.ID, order.Plugins = order.ID+"-again", inProcess{}
-	record, err = Run(t.Context(), order)
+	order.ID, order.Plugins = order.ID+"-again", inProcessStarter{}
+	rec, err = Run(t.Context(), order)
 	s.must(err)
-	if len(record.Run.Skipped) != 1 || !record.Run.Skipped[0].Fired || len(record.Targets) != 2 {
-		t.Errorf("once more: skipped %+v, %q", record.Run.Skipped, byPlugin(record))
+	if len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].Fired || len(rec.Targets) != 2 {
+		t.Errorf("once more: skipped %+v, %q", rec.Run.Skipped, resultsByPlugin(rec))
 	}
 }
