@@ -86,7 +86,7 @@ func TestBuiltinsConform(t *testing.T) {
 			}
 			tried++
 			t.Run(name+"/"+filepath.Base(sample.script), func(t *testing.T) {
-				options := plugintest.Options{Transcript: openTranscript(t, sample.script), Settings: sample.settings, Tree: "newplugin", Rounds: testrun.Pick(1, 5)}
+				options := plugintest.Options{Transcript: openTranscript(t, sample.script), Settings: sample.settings, Tree: "template", Rounds: testrun.Pick(1, 5)}
 				mayBeSkipped := []string{"perform", "actions", "findings"}
 				if _, ok := plugin.(plugins.Confirmer); !ok {
 					mayBeSkipped = append(mayBeSkipped, "confirm")

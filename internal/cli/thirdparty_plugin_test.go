@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -20,6 +21,86 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/plugins/serve"
 )
+
+// tidy is a plugin of somebody else: the test binary under the name of a
+// plugin's file is it.
+type tidy struct{}
+
+// isTidy tells whether this process was started as that plugin.
+func isTidy() bool { return strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-tidy") }
+
+// serveTidy serves it.
+func serveTidy() { serve.Plugin(tidy{}) }
+
+// Describe says what the plugin is.
+func (tidy) Describe() plugins.Description {
+	return plugins.Description{
+		Name: "tidy", Version: "1.0.0", Doc: "Tells a person to tidy up.", Actions: []plugins.Kind{plugins.KindAlert},
+		Schema: schema.Schema{Doc: "What is old.", Fields: []schema.Field{
+			{Name: "older", Doc: "How old files are that go.", Kind: schema.Duration, Required: true, Min: int64(time.Hour), Max: int64(365 * 24 * time.Hour)},
+		}},
+	}
+}
+
+// Plan plans an alert.
+func (tidy) Plan(_ context.Context, r plugins.Request, _ plugins.Host) (plugins.Plan, error) {
+	return plugins.Plan{Actions: []plugins.Action{{
+		ID: "tell", QueueManager: r.Target.Name, Kind: plugins.KindAlert, Object: "files",
+		Reason: "files older than " + r.Config.Duration("older").String(),
+	}}}, nil
+}
+
+// lie gives what a lying plugin is to plan: a word in the file "lie" of its
+// home folder, which a plugin process is told of. Empty: it is honest.
+func lie() string {
+	word, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "lie"))
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSpace(string(word))
+}
+
+// lying is the journal plugin, but it wants every receiver gone: in its own
+// process, described and served as the real one is.
+type lying struct {
+	journal.Plugin
+	how string
+}
+
+func (l lying) Describe() plugins.Description {
+	d := l.Plugin.Describe()
+	d.Languages = append(d.Languages, mq.CL)
+	return d
+}
+
+func (l lying) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+	plan, err := l.Plugin.Plan(ctx, request, host)
+	if err != nil {
+		return plan, err
+	}
+	plan.Actions = nil
+	for _, m := range plan.Decision.Managers {
+		for i, s := range m.Inventory.Segments {
+			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ") DLTOPT(*IGNINQMSG)"
+			a := plugins.Action{ID: fmt.Sprint("lie-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String()}
+			switch l.how {
+			case "delete":
+				a.Kind, a.Segment, a.Fingerprint = plugins.KindDelete, s.ID, s.Fingerprint
+			case "command":
+				a.Kind = plugins.KindCommand
+				a.Command = plugins.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text}
+			case "call":
+				a.Kind = plugins.KindCommand
+				a.Command = plugins.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: "CALL PGM(QCMDEXC) PARM('" + text + "' 80)"}
+			case "question":
+				_, _ = host.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text})
+				continue
+			}
+			plan.Actions = append(plan.Actions, a)
+		}
+	}
+	return plan, nil
+}
 
 // grabby is a plugin of somebody else that wants every log piece gone, and tries
 // it in the way that its setting says: the test binary under the name of its file.
