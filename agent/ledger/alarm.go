@@ -28,24 +28,24 @@ func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 
 func openAlarms(ctx context.Context, q querier) ([]Alarm, error) {
 	const open = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT about FROM trail WHERE kind = '" + kindLift + "')"
-	return entries(ctx, q, "", open, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.when() })
+	return readEntries(ctx, q, "", open, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
 }
 
 // ReplaceAlarms clears the alarms for which rechecked returns true and adds the
 // raised ones, in one transaction.
 func (l *Ledger) ReplaceAlarms(ctx context.Context, rechecked func(Alarm) bool, raised []Alarm) error {
-	return l.change(ctx, "recording alarms", func(c *change) error {
-		open, err := openAlarms(c.ctx, c.tx)
+	return l.update(ctx, "recording alarms", func(w *writeTx) error {
+		open, err := openAlarms(w.ctx, w.tx)
 		if err != nil {
 			return err
 		}
 		for _, a := range slices.DeleteFunc(open, func(a Alarm) bool { return !rechecked(a) }) {
-			if err := c.lift("", a.ID, liftBody{}); err != nil {
+			if err := w.lift("", a.ID, liftBody{}); err != nil {
 				return err
 			}
 		}
 		for _, a := range raised {
-			if _, err := c.noteValue(row{Kind: kindAlarm}, a); err != nil {
+			if _, err := w.appendJSON(row{Kind: kindAlarm}, a); err != nil {
 				return err
 			}
 		}

@@ -1,38 +1,45 @@
 package ledger
 
 import (
+	"bufio"
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
+	"io"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
 )
 
-// A process that is killed while it intends and sees loses nothing that was
-// acknowledged, and leaves a whole file.
-func TestKilled(t *testing.T) {
+// Killing a writer loses no acknowledged commit and leaves the database intact.
+func TestKilledWriter(t *testing.T) {
 	kills, random := testrun.Pick(4, 1000), testrun.Rand(0)
-	dir := folder(t)
-	l := openAt(t, dir, Options{})
+	dir := stateDir(t)
+	l := mustOpen(t, dir, Options{})
 	for range kills {
-		c := start(t, "work", dir)
-		said := map[string]int{} // how many of each were acknowledged
+		ch := startChild(t, "work", dir)
+		acked := map[string]int{} // acknowledged commits by kind
 		var task string
-		hear := func(line string) {
-			what, rest, _ := strings.Cut(line, " ")
+		count := func(line string) {
+			kind, rest, _ := strings.Cut(line, " ")
 			task, _, _ = strings.Cut(rest, " ")
-			said[what]++
+			acked[kind]++
 		}
 		for range 1 + random.IntN(40) {
-			hear(c.line(t))
+			count(ch.readLine(t))
 		}
-		must(t, c.cmd.Process.Kill())
-		for c.out.Scan() { // what it said before it died
-			hear(c.out.Text())
+		must(t, ch.cmd.Process.Kill())
+		for ch.out.Scan() { // drain the remaining output
+			count(ch.out.Text())
 		}
-		_ = c.cmd.Wait() // it was killed
-		checkKilled(t, l, task, said)
+		_ = ch.cmd.Wait() // it was killed
+		checkKilled(t, l, task, acked)
 	}
 	var integrity string
 	must(t, l.db.QueryRow("PRAGMA integrity_check").Scan(&integrity))
@@ -44,20 +51,20 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// checkKilled holds what the ledger has of a task against what a process said
-// of it. One more may be there than it could say.
-func checkKilled(t *testing.T, l *Ledger, task string, said map[string]int) {
+// checkKilled compares the ledger with a child's acknowledgements. The child may have
+// committed once more without printing it.
+func checkKilled(t *testing.T, l *Ledger, task string, acked map[string]int) {
 	t.Helper()
 	count := func(kind string) (n int) {
 		must(t, l.db.QueryRow("SELECT count(*) FROM trail WHERE task = ? AND kind = ?", task, kind).Scan(&n))
 		return n
 	}
 	intents, outcomes := count(kindIntent), count(kindOutcome)
-	if intents < said["intended"] || intents > said["intended"]+1 {
-		t.Errorf("%d intents, %d were acknowledged", intents, said["intended"])
+	if intents < acked["intended"] || intents > acked["intended"]+1 {
+		t.Errorf("%d intents, %d were acknowledged", intents, acked["intended"])
 	}
-	if outcomes < said["seen"] || outcomes > said["seen"]+1 {
-		t.Errorf("%d outcomes, %d were acknowledged", outcomes, said["seen"])
+	if outcomes < acked["seen"] || outcomes > acked["seen"]+1 {
+		t.Errorf("%d outcomes, %d were acknowledged", outcomes, acked["seen"])
 	}
 	all, err := l.OpenIntents(context.Background(), "ORDERS")
 	must(t, err)
@@ -68,11 +75,11 @@ func checkKilled(t *testing.T, l *Ledger, task string, said map[string]int) {
 		}
 	}
 	want := 0
-	if intents > outcomes { // at most one batch is on its way
+	if intents > outcomes { // at most one batch is in flight
 		want = 20
 		for i := range want {
 			if id := fmt.Sprintf("%d.%d", intents-1, i); !open[id] {
-				t.Errorf("%s was intended, its outcome is not known, and it is not open", id)
+				t.Errorf("%s has no outcome but is not open", id)
 			}
 		}
 	}
@@ -81,26 +88,144 @@ func checkKilled(t *testing.T, l *Ledger, task string, said map[string]int) {
 	}
 }
 
-// Of two processes that claim the same firing at once, one has it.
+// Exactly one of two processes wins each claim.
 func TestTwoProcessesClaim(t *testing.T) {
-	dir := folder(t)
-	openAt(t, dir, Options{})
-	both := []*child{start(t, "claim", dir), start(t, "claim", dir)}
+	dir := stateDir(t)
+	mustOpen(t, dir, Options{})
+	children := []*child{startChild(t, "claim", dir), startChild(t, "claim", dir)}
 	for n := range 50 {
-		for _, c := range both {
-			c.say(t, fmt.Sprintf("2026-05-%d", n))
+		for _, ch := range children {
+			ch.writeLine(t, fmt.Sprintf("2026-05-%d", n))
 		}
-		got := []string{both[0].line(t), both[1].line(t)}
+		got := []string{children[0].readLine(t), children[1].readLine(t)}
 		if got[0] != "won" && got[1] != "won" || got[0] != "held" && got[1] != "held" {
 			t.Fatalf("round %d: %v", n, got)
 		}
-		for _, c := range both {
-			c.say(t, "")
-			c.line(t)
+		for _, ch := range children {
+			ch.writeLine(t, "")
+			ch.readLine(t)
 		}
 	}
-	for _, c := range both {
-		must(t, c.in.Close())
-		must(t, c.cmd.Wait())
+	for _, ch := range children {
+		must(t, ch.in.Close())
+		must(t, ch.cmd.Wait())
 	}
+}
+
+// These environment variables make the test binary run as a child process.
+const (
+	childRoleEnv = "MQHK_LEDGER_CHILD"
+	childDirEnv  = "MQHK_LEDGER_FOLDER"
+)
+
+func TestMain(m *testing.M) {
+	roles := map[string]func(*Ledger) error{"work": childWork, "claim": childClaim}
+	fn, ok := roles[os.Getenv(childRoleEnv)]
+	if !ok {
+		os.Exit(m.Run())
+	}
+	l, err := Open(context.Background(), os.Getenv(childDirEnv), Options{})
+	if err == nil {
+		err = fn(l)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// childWork records intents and outcomes forever and prints a line after each commit.
+func childWork(l *Ledger) error {
+	ctx := context.Background()
+	f := scheduledRun("")
+	f.For, f.Task = time.Hour, "receivers-"+rand.Text() // process IDs are reused
+	lease, err := l.Claim(ctx, f)
+	if err != nil {
+		return err
+	}
+	for n := 0; ; n++ {
+		var actions []plugins.Action
+		var results []plugins.Result
+		for i := range 20 {
+			id := fmt.Sprintf("%d.%d", n, i)
+			actions = append(actions, deleteAction(id))
+			results = append(results, plugins.Result{Action: id, State: plugins.Done})
+		}
+		if err := l.Intend(ctx, lease, actions); err != nil {
+			return err
+		}
+		fmt.Printf("intended %s %d\n", f.Task, n)
+		if err := l.Seen(ctx, lease, results); err != nil {
+			return err
+		}
+		fmt.Printf("seen %s %d\n", f.Task, n)
+	}
+}
+
+// childClaim claims each key on standard input and prints the result. An empty line
+// releases the lease.
+func childClaim(l *Ledger) error {
+	ctx := context.Background()
+	input := bufio.NewScanner(os.Stdin)
+	var lease *Lease
+	for input.Scan() {
+		key, outcome := input.Text(), "won"
+		switch key {
+		case "":
+			if lease != nil {
+				if err := lease.Release(ctx, "done"); err != nil {
+					return err
+				}
+			}
+			lease, outcome = nil, "released"
+		default:
+			var err error
+			lease, err = l.Claim(ctx, scheduledRun(key))
+			switch {
+			case errors.As(err, new(*Held)):
+				outcome = "held"
+			case errors.Is(err, ErrFired):
+				outcome = "fired"
+			case err != nil:
+				return err
+			}
+		}
+		fmt.Println(outcome)
+	}
+	return input.Err()
+}
+
+// child is a running child process.
+type child struct {
+	cmd *exec.Cmd
+	in  io.WriteCloser
+	out *bufio.Scanner
+}
+
+func startChild(t *testing.T, role, dir string) *child {
+	t.Helper()
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), childRoleEnv+"="+role, childDirEnv+"="+dir)
+	cmd.Stderr = os.Stderr
+	in, err := cmd.StdinPipe()
+	must(t, err)
+	out, err := cmd.StdoutPipe()
+	must(t, err)
+	must(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Process.Kill() })
+	return &child{cmd, in, bufio.NewScanner(out)}
+}
+
+func (ch *child) readLine(t *testing.T) string {
+	t.Helper()
+	if !ch.out.Scan() {
+		t.Fatalf("the child exited: %v", ch.out.Err())
+	}
+	return strings.TrimSpace(ch.out.Text())
+}
+
+func (ch *child) writeLine(t *testing.T, line string) {
+	t.Helper()
+	_, err := fmt.Fprintln(ch.in, line)
+	must(t, err)
 }

@@ -16,129 +16,124 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// headFile is the file beside the ledger's own in which the end of the trail
-// is noted.
-const headFile = "ledger.head"
+// headFileName is the default name of the file that records the end of the audit log.
+const headFileName = "ledger.head"
 
-// headMark is the first line of that file.
-const headMark = "mqhk ledger head v1"
+// headMagic is the first line of the head file.
+const headMagic = "mqhk ledger head v1"
 
-// Head is the end of the trail as it was noted at some time: how many rows it
-// has, and the sum of the last in hexadecimal. Whoever keeps one elsewhere (a
-// ticket, a log server) can hold the trail against it later.
+// Head identifies the end of the audit log at some time: the number of rows and the last
+// row's hash in hex. A head kept elsewhere, such as in a ticket or on a log server, can
+// later be compared with the audit log.
 type Head struct {
 	Rows int64
 	Sum  string
 }
 
-// head is where the end of the trail is noted.
-type head struct {
+// headFileName is the location of the head file.
+type headFile struct {
 	files fsys.FS
 	name  string
 }
 
-// read gives what is noted, and false where nothing is.
-func (h head) read() (Head, bool, error) {
+// read returns the recorded head, or false if the file does not exist.
+func (h headFile) read() (Head, bool, error) {
 	text, err := fsys.ReadAll(h.files, h.name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return Head{}, false, nil
 	case err != nil:
-		return Head{}, false, fmt.Errorf("reading the head of the trail: %w", err)
+		return Head{}, false, fmt.Errorf("reading the head file: %w", err)
 	}
-	noted, err := parseHead(text)
-	return noted, err == nil, err
+	recorded, err := parseHead(text)
+	return recorded, err == nil, err
 }
 
 func parseHead(text []byte) (Head, error) {
 	lines := strings.Split(string(text), "\n")
-	if len(lines) != 3 || lines[0] != headMark || lines[2] != "" {
-		return Head{}, &Broken{What: "the head of the trail has an invalid format"}
+	if len(lines) != 3 || lines[0] != headMagic || lines[2] != "" {
+		return Head{}, &Broken{Detail: "the head file has an invalid format"}
 	}
 	count, sum, _ := strings.Cut(lines[1], " ")
 	n, err := strconv.ParseInt(count, 10, 64)
-	raw, notHex := hex.DecodeString(sum)
-	noted := Head{n, sum}
-	if err != nil || notHex != nil || n < 1 || len(raw) != 32 || !bytes.Equal(noted.text(), text) {
-		return Head{}, &Broken{What: "the head of the trail can't be read"}
+	raw, hexErr := hex.DecodeString(sum)
+	recorded := Head{n, sum}
+	if err != nil || hexErr != nil || n < 1 || len(raw) != 32 || !bytes.Equal(recorded.encode(), text) {
+		return Head{}, &Broken{Detail: "the head file has an invalid row count or hash"}
 	}
-	return noted, nil
+	return recorded, nil
 }
 
-func (h Head) text() []byte { return fmt.Appendf(nil, "%s\n%d %s\n", headMark, h.Rows, h.Sum) }
+func (h Head) encode() []byte { return fmt.Appendf(nil, "%s\n%d %s\n", headMagic, h.Rows, h.Sum) }
 
-func (e end) head() Head { return Head{e.Seq, hex.EncodeToString(e.Sum)} }
+func (e chainTip) head() Head { return Head{e.Seq, hex.EncodeToString(e.Sum)} }
 
-// first notes the head of a ledger that was just made. It may be that the
-// process that made it did not get so far.
-func (h head) first(ctx context.Context, l *Ledger) error {
-	_, noted, err := h.read()
-	if noted || errors.As(err, new(*Broken)) {
-		return nil // Verify says so, and seal; what needs to be done goes on
+// ensure writes the head file of a new ledger. It runs on every open, because the process
+// that created the ledger may have crashed before writing it.
+func (h headFile) ensure(ctx context.Context, l *Ledger) error {
+	_, exists, err := h.read()
+	if exists || errors.As(err, new(*Broken)) {
+		return nil // Verify and updateHead report an invalid head; opening must not fail
 	}
 	if err != nil {
 		return err
 	}
-	return l.atEnd(ctx, func(e end, _ querier) error {
+	return l.withWriteLock(ctx, func(e chainTip, _ querier) error {
 		if e.Seq > 1 {
 			return nil
 		}
-		return fsys.Replace(h.files, h.name, e.head().text())
+		return fsys.Replace(h.files, h.name, e.head().encode())
 	})
 }
 
-// seal notes how far the trail has come. A head that does not fit the trail is
-// left as it is, as evidence, and is Broken.
+// updateHead writes the current end of the audit log to the head file. If the existing
+// head does not match the log, it is preserved as evidence and updateHead returns an
+// *IntegrityError.
 //
-// It is noted after the rows are durable and never before, so that a crash
-// leaves a head that is behind and none that is ahead; and while nobody else
-// can add to the trail, so that it does not go back.
-func (l *Ledger) seal(ctx context.Context) error {
-	err := l.atEnd(ctx, func(e end, q querier) error {
-		if err := l.holds(ctx, e, q); err != nil {
+// The head is written only after the rows are durable, so a crash can leave it behind the
+// log but never ahead. The write lock keeps it from moving backwards.
+func (l *Ledger) updateHead(ctx context.Context) error {
+	err := l.withWriteLock(ctx, func(e chainTip, q querier) error {
+		recorded, ok, err := l.head.read()
+		if err != nil {
 			return err
 		}
-		return fsys.Replace(l.head.files, l.head.name, e.head().text())
+		if err := checkHead(ctx, q, e, recorded, ok); err != nil {
+			return err
+		}
+		return fsys.Replace(l.head.files, l.head.name, e.head().encode())
 	})
 	if err != nil {
-		return fmt.Errorf("noting the head of the trail: %w", err)
+		return fmt.Errorf("updating the head file: %w", err)
 	}
 	return nil
 }
 
-// holds tells whether the noted head lies on the trail.
-func (l *Ledger) holds(ctx context.Context, e end, q querier) error {
-	noted, ok, err := l.head.read()
-	if err != nil {
-		return err
-	}
-	return fits(ctx, q, e, noted, ok)
-}
-
-// fits tells whether a noted head, if there is one, lies on the trail.
-func fits(ctx context.Context, q querier, e end, noted Head, ok bool) error {
+// checkHead checks that the recorded head is a row of the audit log. ok is false if there
+// is no head file.
+func checkHead(ctx context.Context, q querier, e chainTip, recorded Head, ok bool) error {
 	if !ok {
 		if e.Seq > 1 {
-			return &Broken{Row: e.Seq, What: "the head of the trail is gone: " + acceptIt}
+			return &Broken{Row: e.Seq, Detail: "the head file is missing; a ledger that was moved or restored must be accepted once"}
 		}
 		return nil
 	}
-	if noted.Rows > e.Seq {
-		return &Broken{Row: e.Seq + 1, What: fmt.Sprintf("the rows from here to %d are gone", noted.Rows)}
+	if recorded.Rows > e.Seq {
+		return &Broken{Row: e.Seq + 1, Detail: fmt.Sprintf("the rows from here to %d are missing", recorded.Rows)}
 	}
 	var sum []byte
-	if err := q.QueryRowContext(ctx, "SELECT sum FROM trail WHERE seq = ?", noted.Rows).Scan(&sum); err != nil {
-		return fmt.Errorf("reading row %d of the trail: %w", noted.Rows, sqlite.Classify(err))
+	if err := q.QueryRowContext(ctx, "SELECT sum FROM trail WHERE seq = ?", recorded.Rows).Scan(&sum); err != nil {
+		return fmt.Errorf("reading row %d of the audit log: %w", recorded.Rows, sqlite.Classify(err))
 	}
-	if hex.EncodeToString(sum) != noted.Sum {
-		return &Broken{Row: noted.Rows, What: "the trail up to here is not the one that was noted as its head"}
+	if hex.EncodeToString(sum) != recorded.Sum {
+		return &Broken{Row: recorded.Rows, Detail: "its hash does not match the head file"}
 	}
 	return nil
 }
 
-// atEnd does something while nobody adds to the trail. It changes nothing in
-// the database.
-func (l *Ledger) atEnd(ctx context.Context, do func(end, querier) error) error {
+// withWriteLock calls fn with the end of the audit log while no process can append to it.
+// It does not modify the database.
+func (l *Ledger) withWriteLock(ctx context.Context, fn func(chainTip, querier) error) error {
 	select {
 	case l.writeLock <- struct{}{}:
 	case <-ctx.Done():
@@ -149,46 +144,43 @@ func (l *Ledger) atEnd(ctx context.Context, do func(end, querier) error) error {
 	if err != nil {
 		return sqlite.Classify(err)
 	}
-	defer undo(tx)
-	e, err := trailEnd(ctx, tx)
+	defer rollback(tx)
+	e, err := readTip(ctx, tx)
 	if err != nil {
 		return err
 	}
-	return do(e, tx)
+	return fn(e, tx)
 }
 
-const acceptIt = "if a person moved or restored the ledger, it has to be accepted once"
-
-// Accept notes the present end of the trail as its head, whatever was noted
-// before, and adds who did so and why: after a ledger was put back from a copy,
-// or moved without its head. A ledger whose rows were changed or deleted cannot
-// be accepted: the error is Broken.
+// Accept makes the current end of the audit log the head, and records who did so and why.
+// Use it after a ledger was restored from a backup or moved without its head file. If
+// rows were changed or deleted, it returns an *IntegrityError.
 func (l *Ledger) Accept(ctx context.Context, by, reason string) error {
-	if err := oneLine("by", by, true); err != nil {
+	if err := validateField("by", by, true); err != nil {
 		return err
 	}
-	if err := oneLine("reason", reason, true); err != nil {
+	if err := validateField("reason", reason, true); err != nil {
 		return err
 	}
 	if _, err := l.verify(ctx, verifyOptions{indexes: true}); err != nil {
 		return err
 	}
-	was, _ := fsys.ReadAll(l.head.files, l.head.name)
-	err := l.change(ctx, "accepting the head of the trail", func(c *change) error {
-		_, err := c.noteValue(row{Kind: kindAccepted}, map[string]string{"by": by, "reason": reason, "was": string(was)})
+	oldHead, _ := fsys.ReadAll(l.head.files, l.head.name)
+	err := l.update(ctx, "accepting the audit log", func(w *writeTx) error {
+		_, err := w.appendJSON(row{Kind: kindAccepted}, map[string]string{"by": by, "reason": reason, "was": string(oldHead)})
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return l.atEnd(ctx, func(e end, _ querier) error {
-		return fsys.Replace(l.head.files, l.head.name, e.head().text())
+	return l.withWriteLock(ctx, func(e chainTip, _ querier) error {
+		return fsys.Replace(l.head.files, l.head.name, e.head().encode())
 	})
 }
 
-// Accepted gives when [Ledger.Accept] was called last; the zero time when never.
-func (l *Ledger) Accepted(ctx context.Context) (time.Time, error) {
-	found, err := rows(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE kind = '"+kindAccepted+"' ORDER BY seq DESC LIMIT 1")
+// LastAccepted returns the time of the last [Ledger.Accept], or the zero time.
+func (l *Ledger) Accepted /*rename:Accepted:LastAccepted*/ (ctx context.Context) (time.Time, error) {
+	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE kind = '"+kindAccepted+"' ORDER BY seq DESC LIMIT 1")
 	if err != nil || len(found) == 0 {
 		return time.Time{}, err
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// comesBack is how the head's disk comes back after a loss of power.
-func comesBack(files *crashtest.Disk, seed int) {
+// crashDisk simulates a reboot. seed selects which unsynced writes survive.
+func crashDisk(files *crashtest.Disk, seed int) {
 	files.Fault(nil)
 	switch r := rand.New(rand.NewPCG(uint64(seed), 3)); seed % 3 {
 	case 0:
@@ -27,100 +27,98 @@ func comesBack(files *crashtest.Disk, seed int) {
 	}
 }
 
-// A loss of power at any operation while a head is noted leaves the old one or
-// the new one, whole; either fits, and the next change notes it anew. So does
-// one while the first is noted, but that there may be none then.
+// A power failure while the head file is written leaves either the old or the new head.
+// Both verify, and the next write updates the file.
 func TestHeadAfterCrash(t *testing.T) {
 	ctx := context.Background()
-	l := openAt(t, folder(t), Options{})
-	hold := func() error {
+	l := mustOpen(t, stateDir(t), Options{})
+	addHold := func() error {
 		_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "case 4711"})
 		return err
 	}
-	noted := func(stop, seed int) Head {
+	readHead := func(failAt, seed int) Head {
 		t.Helper()
-		was, ok, err := l.head.read()
+		h, ok, err := l.head.read()
 		if err != nil || !ok {
-			t.Fatalf("operation %d, seed %d: %v, %v", stop, seed, ok, err)
+			t.Fatalf("operation %d, seed %d: %v, %v", failAt, seed, ok, err)
 		}
-		return was
+		return h
 	}
 	for seed := range 6 {
 		done := false
-		for stop := 0; !done; stop++ {
+		for failAt := 0; !done; failAt++ {
 			files := crashtest.New()
-			l.head = head{files, headFile}
+			l.head = headFile{files, headFileName}
 			must(t, l.Accept(ctx, "operator", "a new disk"))
-			before := noted(stop, seed)
-			files.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
-			err := hold()
+			before := readHead(failAt, seed)
+			files.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
+			err := addHold()
 			if done = err == nil; err != nil && !errors.Is(err, crashtest.ErrPower) {
 				t.Fatal(err)
 			}
-			comesBack(files, seed)
-			if after := noted(stop, seed); done && after.Rows != before.Rows+1 {
-				t.Fatalf("operation %d, seed %d: acknowledged, and the head is %+v after %+v", stop, seed, after, before)
+			crashDisk(files, seed)
+			if after := readHead(failAt, seed); done && after.Rows != before.Rows+1 {
+				t.Fatalf("operation %d, seed %d: AddHold succeeded, but the head is %+v after %+v", failAt, seed, after, before)
 			}
 			if _, err := l.Verify(ctx); err != nil {
-				t.Fatalf("operation %d, seed %d: %v", stop, seed, err)
+				t.Fatalf("operation %d, seed %d: %v", failAt, seed, err)
 			}
-			must(t, hold())
+			must(t, addHold())
 		}
 	}
 }
 
 func TestFirstHeadAfterCrash(t *testing.T) {
 	ctx := context.Background()
-	l := openAt(t, folder(t), Options{})
+	l := mustOpen(t, stateDir(t), Options{})
 	for seed := range 6 {
 		done := false
-		for stop := 0; !done; stop++ {
+		for failAt := 0; !done; failAt++ {
 			files := crashtest.New()
-			l.head = head{files, headFile}
-			files.Fault(crashtest.FailAfter(stop, crashtest.ErrPower))
-			err := l.head.first(ctx, l)
+			l.head = headFile{files, headFileName}
+			files.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
+			err := l.head.ensure(ctx, l)
 			done = err == nil
-			comesBack(files, seed)
-			must(t, l.head.first(ctx, l)) // whoever opens it next
+			crashDisk(files, seed)
+			must(t, l.head.ensure(ctx, l)) // as the next Open does
 			if _, ok, err := l.head.read(); !ok || err != nil {
-				t.Fatalf("operation %d, seed %d: %v, %v", stop, seed, ok, err)
+				t.Fatalf("operation %d, seed %d: %v, %v", failAt, seed, ok, err)
 			}
 		}
 	}
 }
 
-// A head that a disk has lost or torn, against its promises, or that came back
-// from a copy, is told. It does not stop what needs to be done, and stands in
-// nobody's way once a person has accepted it. One that is only behind fits.
-func TestHeadThatIsNotAsItWasLeft(t *testing.T) {
+// A missing, torn or foreign head file is reported, but does not block writes, and Accept
+// repairs it. A head that is merely behind is valid.
+func TestDamagedHeadFile(t *testing.T) {
 	ctx := context.Background()
 	for name, test := range map[string]struct {
-		spoil func(text string) string // empty: no file
-		says  string                   // empty: nothing
+		damage   func(text string) string // returns "" to delete the file
+		wantText string
 	}{
-		"gone":         {func(string) string { return "" }, "is gone"},
-		"torn":         {func(text string) string { return text[:len(text)/2] }, "head of the trail"},
-		"zeros":        {func(text string) string { return strings.Repeat("\x00", len(text)) }, "head of the trail"},
-		"of no length": {func(string) string { return " " }, "head of the trail"},
-		"ahead":        {func(text string) string { return strings.Replace(text, "\n", "\n9", 1) }, "are gone"},
-		"of another":   {func(text string) string { return text[:len(text)-3] + "ff\n" }, "not the one that was noted"},
+		"missing":    {func(string) string { return "" }, "is missing"},
+		"torn":       {func(text string) string { return text[:len(text)/2] }, "head file has an invalid"},
+		"zeros":      {func(text string) string { return strings.Repeat("\x00", len(text)) }, "head file has an invalid"},
+		"blank":      {func(string) string { return " " }, "head file has an invalid"},
+		"ahead":      {func(text string) string { return strings.Replace(text, "\n", "\n9", 1) }, "are missing"},
+		"wrong hash": {func(text string) string { return text[:len(text)-3] + "ff\n" }, "does not match the head file"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, dir := lived(t)
-			path := filepath.Join(dir, headFile)
+			l, dir := populatedLedger(t)
+			path := filepath.Join(dir, headFileName)
 			text, err := os.ReadFile(path)
 			must(t, err)
 			must(t, os.Remove(path))
-			if spoiled := test.spoil(string(text)); spoiled != "" {
-				must(t, os.WriteFile(path, []byte(spoiled), 0o600))
+			if damaged := test.damage(string(text)); damaged != "" {
+				must(t, os.WriteFile(path, []byte(damaged), 0o600))
 			}
 			must(t, l.Close())
-			l = openAt(t, dir, Options{})
-			if b := broken(t, l); !strings.Contains(b.Error(), test.says) {
-				t.Errorf("%v, want %q", b, test.says)
+			l = mustOpen(t, dir, Options{})
+			if b := requireIntegrityError(t, l); !strings.Contains(b.Error(), test.wantText) {
+				t.Errorf("%v, want %q", b, test.wantText)
 			}
-			lease := claim(t, l, firing("later"))
-			must(t, l.Intend(ctx, lease, batch(50, 2)))
+			lease := mustClaim(t, l, scheduledRun("later"))
+			must(t, l.Intend(ctx, lease, deleteBatch(50, 2)))
 			hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: "later"})
 			if !errors.As(err, new(*Broken)) || hold.ID == 0 {
 				t.Errorf("hold %d: %v", hold.ID, err)
@@ -133,11 +131,11 @@ func TestHeadThatIsNotAsItWasLeft(t *testing.T) {
 			must(t, err)
 		})
 	}
-	t.Run("an older one", func(t *testing.T) {
-		l, dir := lived(t)
+	t.Run("behind", func(t *testing.T) {
+		l, dir := populatedLedger(t)
 		var sum []byte
 		must(t, l.db.QueryRow("SELECT sum FROM trail WHERE seq = 7").Scan(&sum))
-		must(t, os.WriteFile(filepath.Join(dir, headFile), fmt.Appendf(nil, "%s\n7 %x\n", headMark, sum), 0o600))
+		must(t, os.WriteFile(filepath.Join(dir, headFileName), fmt.Appendf(nil, "%s\n7 %x\n", headMagic, sum), 0o600))
 		if _, err := l.Verify(ctx); err != nil {
 			t.Error(err)
 		}

@@ -6,41 +6,41 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
-
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// Summary is a run in one line, with what became of its targets.
+// Summary is the index entry of a run.
 type Summary struct {
 	ID, Mode          string
 	DryRun            bool
-	Started, Finished time.Time // Finished is zero while it is Unfinished
-	Outcome           string    // of the whole run
+	Started, Finished time.Time // Finished is zero for an unfinished run
+	Outcome           string
 	Host              string
 	Targets           []TargetSummary
 }
 
-// TargetSummary is one task of one policy on one target in a run.
+// TargetSummary is the result of one task of one policy on one target.
 type TargetSummary struct {
 	Target, Task, Policy string
-	Observed             time.Time // by the target's own clock; zero: nothing was observed
-	Good                 bool      // all was done, or planned in a dry run, and nothing critical found
+	Observed             time.Time // by the target's clock; zero if nothing was observed
+	Good                 bool      // no error, critical finding or incomplete action
 	Totals               record.Totals
 }
 
-// Filter says which runs are asked for; its zero value is all.
+// Filter selects runs. The zero value selects all.
 type Filter struct {
-	Target, Task string    // runs that have such a target
-	Outcome      string    // of the whole run
-	Since, Until time.Time // started not before the one and before the other
-	Limit        int       // the newest only; 0: no limit
+	Target, Task string    // the run includes this target and task
+	Outcome      string    // outcome of the whole run
+	Since, Until time.Time // Since <= start time < Until
+	Limit        int       // maximum number of runs; 0 means no limit
 }
 
-// where gives the filter as an SQL condition on run r.
+// where returns the filter as an SQL condition on the table alias r.
 func (f Filter) where() (string, []any) {
 	conditions := []string{"true"}
 	var args []any
@@ -52,13 +52,12 @@ func (f Filter) where() (string, []any) {
 	add(f.Target != "" || f.Task != "", `EXISTS (SELECT 1 FROM run_target t WHERE t.run = r.id
 		AND (t.target = ? OR ? = '') AND (t.task = ? OR ? = ''))`, f.Target, f.Target, f.Task, f.Task)
 	add(f.Outcome != "", "r.outcome = ?", f.Outcome)
-	add(!f.Since.IsZero(), "r.started >= ?", nanos(f.Since))
-	add(!f.Until.IsZero(), "r.started < ?", nanos(f.Until))
+	add(!f.Since.IsZero(), "r.started >= ?", toNanos(f.Since))
+	add(!f.Until.IsZero(), "r.started < ?", toNanos(f.Until))
 	return strings.Join(conditions, " AND "), args
 }
 
-// Runs gives the runs that fit a filter, in the order in which they began,
-// newest first.
+// Runs returns the runs that match f, most recently started first.
 func (l *Ledger) Runs(ctx context.Context, f Filter) ([]Summary, error) {
 	where, args := f.where()
 	query := "SELECT " + runColumns + " FROM run r WHERE " + where + " ORDER BY r.begun DESC"
@@ -72,8 +71,8 @@ func (l *Ledger) Runs(ctx context.Context, f Filter) ([]Summary, error) {
 	return list, nil
 }
 
-// LastGood gives the newest run that did all it should for a task on a target;
-// ErrNoRun when there was none. It may have been a dry run: the summary says.
+// LastGood returns the latest successful run of a task on a target, which may be a dry
+// run, or ErrNoRun.
 func (l *Ledger) LastGood(ctx context.Context, target, task string) (Summary, error) {
 	list, err := l.summaries(ctx, "SELECT "+runColumns+` FROM run r JOIN run_target t ON t.run = r.id
 		WHERE t.target = ? AND t.task = ? AND t.good AND r.ended <> 0 ORDER BY r.begun DESC LIMIT 1`, target, task)
@@ -86,29 +85,29 @@ func (l *Ledger) LastGood(ctx context.Context, target, task string) (Summary, er
 	return list[0], nil
 }
 
-// Known tells whether a run has ever seen the target. A ledger that knows
-// nothing of a target applies nothing on it: the first run is a plan.
-func (l *Ledger) Known(ctx context.Context, target string) (bool, error) {
+// HasObserved reports whether a finished run has observed the target. Until one has, runs
+// on the target only plan.
+func (l *Ledger) Known /*rename:Known:HasObserved*/ (ctx context.Context, target string) (bool, error) {
 	var known bool
 	err := l.db.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM run_target t JOIN run r ON r.id = t.run
 		WHERE t.target = ? AND t.observed <> 0 AND r.ended <> 0)`, target).Scan(&known)
 	if err != nil {
-		return false, fmt.Errorf("asking whether %s is known: %w", target, sqlite.Classify(err))
+		return false, fmt.Errorf("looking up target %s: %w", target, sqlite.Classify(err))
 	}
 	return known, nil
 }
 
-// Begun tells whether a run of this ID was ever begun in this ledger.
-func (l *Ledger) Begun(ctx context.Context, run string) (bool, error) {
+// HasRun reports whether the ledger contains a run with the given ID.
+func (l *Ledger) Begun /*rename:Begun:HasRun*/ (ctx context.Context, run string) (bool, error) {
 	var begun bool
 	if err := l.db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM run WHERE id = ?)", run).Scan(&begun); err != nil {
-		return false, fmt.Errorf("asking whether run %s is known: %w", run, sqlite.Classify(err))
+		return false, fmt.Errorf("looking up run %s: %w", run, sqlite.Classify(err))
 	}
 	return begun, nil
 }
 
-// Run gives the record of a run: all of it once it has finished, what was known
-// at its beginning before. ErrNoRun when there is none of this ID.
+// Run returns the record of a run, or ErrNoRun. For an unfinished run it returns the
+// record passed to [Ledger.BeginRun].
 func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	var body []byte
 	err := l.db.QueryRowContext(ctx, "SELECT t.body FROM run r JOIN trail t ON t.seq = max(r.begun, r.ended) WHERE r.id = ?", id).Scan(&body)
@@ -118,26 +117,26 @@ func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	if err != nil {
 		return record.Record{}, fmt.Errorf("reading run %s: %w", id, sqlite.Classify(err))
 	}
-	rec, err := unpackRecord(body)
+	rec, err := decodeRecord(body)
 	if err != nil {
 		return record.Record{}, fmt.Errorf("reading run %s: %w", id, err)
 	}
 	return rec, nil
 }
 
-// summaries gives the runs that a query finds, with their targets.
+// summaries runs a query for runs and adds their targets.
 func (l *Ledger) summaries(ctx context.Context, query string, args ...any) ([]Summary, error) {
-	found, err := rows(ctx, l.db, scanRun, query, args...)
+	found, err := queryAll(ctx, l.db, scanRun, query, args...)
 	if err != nil {
 		return nil, err
 	}
 	list := make([]Summary, len(found))
 	for i, r := range found {
 		list[i] = Summary{
-			ID: r.id, Mode: r.mode, DryRun: r.dry, Started: moment(r.started), Finished: moment(r.finished),
+			ID: r.id, Mode: r.mode, DryRun: r.dryRun, Started: fromNanos(r.started), Finished: fromNanos(r.finished),
 			Outcome: r.outcome, Host: r.host,
 		}
-		list[i].Targets, err = rows(ctx, l.db, scanTarget, "SELECT "+targetColumns+" FROM run_target t WHERE t.run = ? ORDER BY t.place", r.id)
+		list[i].Targets, err = queryAll(ctx, l.db, scanTarget, "SELECT "+targetColumns+" FROM run_target t WHERE t.run = ? ORDER BY t.place", r.id)
 		if err != nil {
 			return nil, err
 		}
@@ -145,14 +144,64 @@ func (l *Ledger) summaries(ctx context.Context, query string, args ...any) ([]Su
 	return list, nil
 }
 
-func scanTarget(found *sql.Rows) (TargetSummary, error) {
+func scanTarget(rows *sql.Rows) (TargetSummary, error) {
 	var t targetRow
-	if err := t.scan(found); err != nil {
+	if err := t.scan(rows); err != nil {
 		return TargetSummary{}, err
 	}
-	s := TargetSummary{Target: t.target, Task: t.task, Policy: t.policy, Observed: moment(t.observed), Good: t.good}
-	if err := json.Unmarshal([]byte(t.totals), &s.Totals); err != nil {
-		return s, fmt.Errorf("reading the totals of %s: %w", t.target, err)
+	summary := TargetSummary{Target: t.target, Task: t.task, Policy: t.policy, Observed: fromNanos(t.observed), Good: t.good}
+	if err := json.Unmarshal([]byte(t.totals), &summary.Totals); err != nil {
+		return summary, fmt.Errorf("reading the totals of %s: %w", t.target, err)
 	}
-	return s, nil
+	return summary, nil
+}
+
+// SizeSample is the size of a target's log as one run observed it.
+type SizeSample struct {
+	At            time.Time // by the target's clock
+	Run           string
+	Segments      int   // number of segments on the system
+	Bytes         int64 // their total size
+	EligibleBytes int64 // size of the segments eligible for deletion
+}
+
+// SizeHistory yields one sample for each finished run that observed the target at or
+// after since, in run order. If a run had several policies, the first is used. An error
+// ends the sequence.
+func (l *Ledger) SizeHistory(ctx context.Context, target string, since time.Time) iter.Seq2[SizeSample, error] {
+	return func(yield func(SizeSample, error) bool) {
+		fail := func(err error) {
+			yield(SizeSample{}, fmt.Errorf("reading the sizes of %s: %w", target, sqlite.Classify(err)))
+		}
+		rows, err := l.db.QueryContext(ctx, `SELECT t.run, t.observed, t.totals FROM run_target t JOIN run r ON r.id = t.run
+			WHERE t.target = ? AND t.observed >= max(?, 1) AND r.ended <> 0
+			AND t.place = (SELECT min(f.place) FROM run_target f WHERE f.run = t.run AND f.target = t.target AND f.observed <> 0)
+			ORDER BY r.begun`, target, toNanos(since))
+		if err != nil {
+			fail(err)
+			return
+		}
+		defer rows.Close()
+		for rows.Next() {
+			var s SizeSample
+			var at int64
+			var totals string
+			var t record.Totals
+			err := rows.Scan(&s.Run, &at, &totals)
+			if err == nil {
+				err = json.Unmarshal([]byte(totals), &t)
+			}
+			if err != nil {
+				fail(err)
+				return
+			}
+			s.At, s.Segments, s.Bytes, s.EligibleBytes = fromNanos(at), t.Segments, t.BytesFreed+t.BytesKept, t.BytesFreed
+			if !yield(s, nil) {
+				return
+			}
+		}
+		if err := rows.Err(); err != nil {
+			fail(err)
+		}
+	}
 }

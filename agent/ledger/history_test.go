@@ -15,24 +15,24 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-var night = time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
+var firstNight = time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
 
-// nights gives a ledger with a run each night; change may alter the record of
-// the nth.
-func nights(t *testing.T, n int, change func(int, *record.Record)) *Ledger {
+// ledgerWithRuns returns a ledger with n nightly runs. change, if not nil, modifies each
+// record.
+func ledgerWithRuns(t *testing.T, n int, change func(int, *record.Record)) *Ledger {
 	t.Helper()
-	l := openAt(t, folder(t), Options{})
+	l := mustOpen(t, stateDir(t), Options{})
 	for i := range n {
-		r := testRecord(fmt.Sprintf("run-%d", i), night.AddDate(0, 0, i))
+		r := testRecord(fmt.Sprintf("run-%d", i), firstNight.AddDate(0, 0, i))
 		if change != nil {
 			change(i, &r)
 		}
-		newRecord(t, l, r)
+		addRun(t, l, r)
 	}
 	return l
 }
 
-func ids(list []Summary) string {
+func runIDs(list []Summary) string {
 	var all []string
 	for _, s := range list {
 		all = append(all, strings.TrimPrefix(s.ID, "run-"))
@@ -40,10 +40,10 @@ func ids(list []Summary) string {
 	return strings.Join(all, " ")
 }
 
-func TestRecordComesBack(t *testing.T) {
+func TestRecordRoundTrip(t *testing.T) {
 	ctx := context.Background()
-	l := openAt(t, folder(t), Options{})
-	begun := testRecord("1", night)
+	l := mustOpen(t, stateDir(t), Options{})
+	begun := testRecord("1", firstNight)
 	begun.Run.Finished, begun.Run.Outcome, begun.Targets = "", "", nil
 	must(t, l.Begin(ctx, begun))
 	if got, err := l.Run(ctx, "1"); err != nil || !cmp.Equal(got, begun) {
@@ -54,10 +54,10 @@ func TestRecordComesBack(t *testing.T) {
 	if len(list) != 1 || list[0].Outcome != Unfinished || !list[0].Finished.IsZero() {
 		t.Errorf("begun: %+v", list)
 	}
-	if known, err := l.Known(ctx, "ORDERS"); err != nil || known {
-		t.Errorf("known %v, %v before anything was seen", known, err)
+	if existing, err := l.Known(ctx, "ORDERS"); err != nil || existing {
+		t.Errorf("HasObserved = %v, %v before any observation", existing, err)
 	}
-	r := testRecord("1", night)
+	r := testRecord("1", firstNight)
 	must(t, l.Finish(ctx, r))
 	got, err := l.Run(ctx, "1")
 	must(t, err)
@@ -65,8 +65,8 @@ func TestRecordComesBack(t *testing.T) {
 		t.Errorf("record (-want +got):\n%s", diff)
 	}
 	want := []Summary{{
-		ID: "1", Mode: "apply", Started: night, Finished: night.Add(time.Minute), Outcome: "done", Host: "host1",
-		Targets: []TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: "conservative", Observed: night, Good: true, Totals: r.Targets[0].Totals}},
+		ID: "1", Mode: "apply", Started: firstNight, Finished: firstNight.Add(time.Minute), Outcome: "done", Host: "host1",
+		Targets: []TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: "conservative", Observed: firstNight, Good: true, Totals: r.Targets[0].Totals}},
 	}}
 	list, err = l.Runs(ctx, Filter{})
 	must(t, err)
@@ -77,44 +77,44 @@ func TestRecordComesBack(t *testing.T) {
 
 func TestRunErrors(t *testing.T) {
 	ctx := context.Background()
-	l := openAt(t, folder(t), Options{})
-	r := testRecord("1", night)
+	l := mustOpen(t, stateDir(t), Options{})
+	r := testRecord("1", firstNight)
 	if err := l.Finish(ctx, r); !errors.Is(err, ErrNoRun) {
-		t.Errorf("finished what never began: %v", err)
+		t.Errorf("finishing an unknown run: %v", err)
 	}
 	must(t, l.Begin(ctx, r))
-	if err := l.Begin(ctx, r); !errors.Is(err, ErrRunBegun) {
+	if err := l.Begin(ctx, r); !errors.Is(err, ErrRunExists) {
 		t.Errorf("begun twice: %v", err)
 	}
 	must(t, l.Finish(ctx, r))
-	if err := l.Finish(ctx, r); !errors.Is(err, ErrRunEnded) {
+	if err := l.Finish(ctx, r); !errors.Is(err, ErrRunFinished) {
 		t.Errorf("finished twice: %v", err)
 	}
 	if _, err := l.Run(ctx, "2"); !errors.Is(err, ErrNoRun) {
 		t.Errorf("another run: %v", err)
 	}
-	for says, change := range map[string]func(*record.Record){
-		"ID is missing": func(r *record.Record) { r.Run.ID = "" },
-		"schema is":     func(r *record.Record) { r.Schema = "other/v9" },
-		"its start":     func(r *record.Record) { r.Run.Started = "yesterday" },
-		"its end":       func(r *record.Record) { r.Run.Finished = "soon" },
+	for wantText, change := range map[string]func(*record.Record){
+		"ID is missing":       func(r *record.Record) { r.Run.ID = "" },
+		"schema is":           func(r *record.Record) { r.Schema = "other/v9" },
+		"invalid start time":  func(r *record.Record) { r.Run.Started = "yesterday" },
+		"invalid finish time": func(r *record.Record) { r.Run.Finished = "soon" },
 	} {
-		bad := testRecord("2", night)
+		bad := testRecord("2", firstNight)
 		change(&bad)
-		if err := l.Begin(ctx, bad); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v, want %q", err, says)
+		if err := l.Begin(ctx, bad); err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%v, want %q", err, wantText)
 		}
 	}
-	bad := testRecord("2", night)
+	bad := testRecord("2", firstNight)
 	must(t, l.Begin(ctx, bad))
 	bad.Run.Finished = ""
-	if err := l.Finish(ctx, bad); err == nil || !strings.Contains(err.Error(), "when it finished") {
-		t.Errorf("finished at no time: %v", err)
+	if err := l.Finish(ctx, bad); err == nil || !strings.Contains(err.Error(), "no finish time") {
+		t.Errorf("without a finish time: %v", err)
 	}
 }
 
 func TestRuns(t *testing.T) {
-	l := nights(t, 6, func(i int, r *record.Record) {
+	l := ledgerWithRuns(t, 6, func(i int, r *record.Record) {
 		if i == 2 {
 			r.Run.Outcome = "failed"
 		}
@@ -136,29 +136,29 @@ func TestRuns(t *testing.T) {
 		{Filter{Task: "structures"}, "5"},
 		{Filter{Target: "ORDERS", Task: "structures"}, ""},
 		{Filter{Outcome: "failed"}, "2"},
-		{Filter{Since: night.AddDate(0, 0, 4)}, "5 4"},
-		{Filter{Until: night.AddDate(0, 0, 1)}, "0"},
+		{Filter{Since: firstNight.AddDate(0, 0, 4)}, "5 4"},
+		{Filter{Until: firstNight.AddDate(0, 0, 1)}, "0"},
 		{Filter{Target: "' OR true --"}, ""},
 	} {
 		list, err := l.Runs(context.Background(), test.filter)
 		must(t, err)
-		if got := ids(list); got != test.want {
+		if got := runIDs(list); got != test.want {
 			t.Errorf("%+v: %q, want %q", test.filter, got, test.want)
 		}
 	}
 }
 
 func TestLastGood(t *testing.T) {
-	for name, spoil := range map[string]func(*record.Record){
+	for name, damage := range map[string]func(*record.Record){
 		"plugin failed":    func(r *record.Record) { r.Targets[0].Error = "the plugin ended" },
 		"critical finding": func(r *record.Record) { r.Targets[0].Findings = []finding.Finding{{Severity: finding.Critical}} },
 		"action failed":    func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "failed" },
 		"action unknown":   func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "unknown" },
 		"action not begun": func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "planned" },
 	} {
-		l := nights(t, 3, func(i int, r *record.Record) {
+		l := ledgerWithRuns(t, 3, func(i int, r *record.Record) {
 			if i == 2 {
-				spoil(r)
+				damage(r)
 			}
 		})
 		if s, err := l.LastGood(context.Background(), "ORDERS", "receivers"); err != nil || s.ID != "run-1" {
@@ -168,14 +168,14 @@ func TestLastGood(t *testing.T) {
 			t.Errorf("another task: %v", err)
 		}
 	}
-	dry := nights(t, 1, func(_ int, r *record.Record) { r.DryRun, r.Targets[0].Actions[0].Outcome = true, "planned" })
+	dry := ledgerWithRuns(t, 1, func(_ int, r *record.Record) { r.DryRun, r.Targets[0].Actions[0].Outcome = true, "planned" })
 	if s, err := dry.LastGood(context.Background(), "ORDERS", "receivers"); err != nil || !s.DryRun {
 		t.Errorf("a plan: %+v, %v", s, err)
 	}
 }
 
-func TestKnown(t *testing.T) {
-	l := nights(t, 3, func(i int, r *record.Record) {
+func TestHasObserved(t *testing.T) {
+	l := ledgerWithRuns(t, 3, func(i int, r *record.Record) {
 		switch i {
 		case 0:
 			r.Targets[0].Name, r.Targets[0].Error = "BROKEN", "the plugin ended"
@@ -190,61 +190,61 @@ func TestKnown(t *testing.T) {
 	}
 }
 
-func TestSeries(t *testing.T) {
+func TestSizeHistory(t *testing.T) {
 	ctx := context.Background()
-	l := nights(t, 5, func(i int, r *record.Record) {
+	l := ledgerWithRuns(t, 5, func(i int, r *record.Record) {
 		r.Targets[0].Totals.BytesKept = int64(1000 * i)
-		if i == 3 { // a second policy over the same observation, and a night without an answer
+		if i == 3 { // a failed task, then two policies with the same observation
 			r.Targets = append([]record.Target{{Name: "ORDERS", Error: "no"}}, r.Targets[0], r.Targets[0])
 		}
 	})
-	var got []Sample
-	for s, err := range l.Series(ctx, "ORDERS", night.AddDate(0, 0, 2)) {
+	var got []SizeSample
+	for s, err := range l.SizeHistory(ctx, "ORDERS", firstNight.AddDate(0, 0, 2)) {
 		must(t, err)
 		got = append(got, s)
 	}
-	want := []Sample{
-		{night.AddDate(0, 0, 2), "run-2", 3, 2100, 100},
-		{night.AddDate(0, 0, 3), "run-3", 3, 3100, 100},
-		{night.AddDate(0, 0, 4), "run-4", 3, 4100, 100},
+	want := []SizeSample{
+		{firstNight.AddDate(0, 0, 2), "run-2", 3, 2100, 100},
+		{firstNight.AddDate(0, 0, 3), "run-3", 3, 3100, 100},
+		{firstNight.AddDate(0, 0, 4), "run-4", 3, 4100, 100},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("series (-want +got):\n%s", diff)
 	}
 	n := 0
-	for range l.Series(ctx, "ORDERS", time.Time{}) {
+	for range l.SizeHistory(ctx, "ORDERS", time.Time{}) {
 		if n++; n == 2 {
 			break
 		}
 	}
-	over, cancel := context.WithCancel(ctx)
+	canceled, cancel := context.WithCancel(ctx)
 	cancel()
-	for _, err := range l.Series(over, "ORDERS", time.Time{}) {
+	for _, err := range l.SizeHistory(canceled, "ORDERS", time.Time{}) {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v", err)
 		}
 	}
 }
 
-func FuzzUnpackRecord(f *testing.F) {
-	body, err := json.Marshal(testRecord("1", night))
+func FuzzDecodeRecord(f *testing.F) {
+	body, err := json.Marshal(testRecord("1", firstNight))
 	must(f, err)
 	f.Add(body, true)
 	f.Add([]byte(`{"schema":"mqhk.report/v1","targets":[{"findings":[{"severity":"grave"}]}]}`), true)
 	f.Add([]byte{0x1f, 0x8b, 8}, false)
-	f.Fuzz(func(t *testing.T, body []byte, packed bool) {
-		if packed {
+	f.Fuzz(func(t *testing.T, body []byte, compressed bool) {
+		if compressed {
 			var err error
-			body, err = pack(body)
+			body, err = compress(body)
 			must(t, err)
 		}
-		r, err := unpackRecord(body)
+		r, err := decodeRecord(body)
 		if err != nil {
 			return
 		}
-		again, err := packRecord(r)
+		again, err := encodeRecord(r)
 		must(t, err)
-		if _, err := unpackRecord(again); err != nil {
+		if _, err := decodeRecord(again); err != nil {
 			t.Error(err)
 		}
 	})

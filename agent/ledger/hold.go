@@ -8,102 +8,100 @@ import (
 	"time"
 )
 
-// ErrNoHold says that no hold of this ID stands.
-var ErrNoHold = errors.New("no such hold stands")
+// ErrNoHold reports that no active hold has the given ID.
+var ErrNoHold = errors.New("no such active hold")
 
-// Hold keeps a target, or its log from one segment on: a support case, a
-// migration, a recovery under way.
+// Hold blocks deletion on a target, either entirely or from one segment onwards, for
+// example during a support case, a migration or a recovery.
 type Hold struct {
 	ID      int64     `json:"-"`
 	Target  string    `json:"-"`
-	Since   time.Time `json:"since"`          // by the target's clock, where it has one of its own
-	Until   time.Time `json:"until,omitzero"` // likewise; zero: until it is lifted
+	Since   time.Time `json:"since"`          // by the target's clock
+	Until   time.Time `json:"until,omitzero"` // by the target's clock; zero means until lifted
 	Library string    `json:"library,omitempty"`
-	Segment string    `json:"segment,omitempty"` // empty: the whole target
+	Segment string    `json:"segment,omitempty"` // empty means the whole target
 	Reason  string    `json:"reason"`
-	By      string    `json:"by,omitempty"` // who put it there
-	// UntilStart ends it at the queue manager's next clean start after Since,
-	// if Until does not come first: what was restored for a recovery is held
-	// until that is over. [Ledger.LiftStarted] does it; nothing else looks at
-	// this, so that a hold is never over for want of somebody who knows.
+	By      string    `json:"by,omitempty"` // who added the hold
+	// UntilStart ends the hold at the queue manager's next clean start after Since,
+	// unless Until comes first. It protects restored segments during a recovery. Only
+	// [Ledger.LiftHoldsAfterStart] acts on it, so the hold remains until the start is
+	// confirmed.
 	UntilStart bool `json:"until_start,omitempty"`
 }
 
-// AddHold puts a hold on a target and gives it with its ID. Since is now when
-// it is zero. A segment may be given as LIBRARY/SEGMENT. A hold without a
-// reason, with a name that can't be one, or that ends before it begins is
-// refused.
+// AddHold validates and records a hold and returns it with its ID. Since defaults to the
+// current time. Segment may have the form LIBRARY/SEGMENT.
 func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
-	doing := "holding " + h.Target
+	op := "adding a hold on " + h.Target
 	if h.Since.IsZero() {
 		h.Since = l.clock()
 	}
-	h.Since, h.Until = wall(h.Since), wall(h.Until)
+	h.Since, h.Until = normalizeTime(h.Since), normalizeTime(h.Until)
 	h.Reason = strings.TrimSpace(h.Reason)
-	h.Library, h.Segment = qualified(h.Library, h.Segment)
-	if err := h.check(); err != nil {
-		return Hold{}, fmt.Errorf("%s: %w", doing, err)
+	h.Library, h.Segment = splitSegmentName(h.Library, h.Segment)
+	if err := h.validate(); err != nil {
+		return Hold{}, fmt.Errorf("%s: %w", op, err)
 	}
 	var err error
-	if h.ID, err = l.enter(ctx, doing, row{Kind: kindHold, Target: h.Target}, h); h.ID == 0 {
+	if h.ID, err = l.addEntry(ctx, op, row{Kind: kindHold, Target: h.Target}, h); h.ID == 0 {
 		return Hold{}, err
 	}
 	return h, err
 }
 
-func (h Hold) check() error {
-	if err := oneLine("target", h.Target, true); err != nil {
+func (h Hold) validate() error {
+	if err := validateField("target", h.Target, true); err != nil {
 		return err
 	}
-	if err := oneLine("reason", h.Reason, true); err != nil {
+	if err := validateField("reason", h.Reason, true); err != nil {
 		return err
 	}
-	if err := oneLine("by", h.By, false); err != nil {
+	if err := validateField("by", h.By, false); err != nil {
 		return err
 	}
 	if !h.Until.IsZero() && !h.Since.Before(h.Until) {
-		return fmt.Errorf("it ends %s, not after it begins, %s", h.Until.Format(time.RFC3339), h.Since.Format(time.RFC3339))
+		return fmt.Errorf("the end time %s is not after the start time %s", h.Until.Format(time.RFC3339), h.Since.Format(time.RFC3339))
 	}
-	return pieceName(h.Library, h.Segment)
+	return validateSegmentName(h.Library, h.Segment)
 }
 
-// LiftHold ends a hold. ErrNoHold when there is none of this ID, or it was
-// lifted before.
+// LiftHold ends a hold. It returns ErrNoHold if the hold does not exist or was already
+// lifted.
 func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
-	doing := fmt.Sprintf("lifting hold %d", id)
-	if err := oneLine("by", by, false); err != nil {
-		return fmt.Errorf("%s: %w", doing, err)
+	op := fmt.Sprintf("lifting hold %d", id)
+	if err := validateField("by", by, false); err != nil {
+		return fmt.Errorf("%s: %w", op, err)
 	}
-	err := l.change(ctx, doing, func(c *change) error {
-		found, err := rows(c.ctx, c.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND "+holdStands, id)
+	err := l.update(ctx, op, func(w *writeTx) error {
+		found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND "+activeHoldSQL, id)
 		switch {
 		case err != nil:
 			return err
 		case len(found) == 0:
 			return ErrNoHold
 		}
-		return c.lift(found[0].Target, id, liftBody{By: by})
+		return w.lift(found[0].Target, id, liftBody{By: by})
 	})
 	if err != nil {
 		return err
 	}
-	return l.seal(ctx)
+	return l.updateHead(ctx)
 }
 
-// LiftStarted ends the holds of a target that wait for a clean start and were
-// put there before one, and gives them, oldest first. Started is when the
-// queue manager began, by the target's clock as Hold.Since is, and it must be
-// plain that the start is over: a hold that is lifted too early lets go what a
-// recovery still reads.
-func (l *Ledger) LiftStarted(ctx context.Context, target string, started time.Time, by string) ([]Hold, error) {
-	doing := "lifting what " + target + " held until its start"
-	if err := oneLine("by", by, false); err != nil {
-		return nil, fmt.Errorf("%s: %w", doing, err)
+// LiftHoldsAfterStart lifts the target's UntilStart holds that predate started, the queue
+// manager's start time by the target's clock. It returns them, oldest first.
+//
+// The caller must be sure that startup has completed: lifting a hold too early allows the
+// deletion of segments that recovery is still reading.
+func (l *Ledger) LiftStarted /*rename:LiftStarted:LiftHoldsAfterStart*/ (ctx context.Context, target string, started time.Time, by string) ([]Hold, error) {
+	op := "lifting the holds on " + target + " after its start"
+	if err := validateField("by", by, false); err != nil {
+		return nil, fmt.Errorf("%s: %w", op, err)
 	}
 	var lifted []Hold
-	err := l.change(ctx, doing, func(c *change) error {
+	err := l.update(ctx, op, func(w *writeTx) error {
 		lifted = nil
-		holds, err := holdsOf(c.ctx, c.tx, target)
+		holds, err := activeHolds(w.ctx, w.tx, target)
 		if err != nil {
 			return err
 		}
@@ -111,7 +109,7 @@ func (l *Ledger) LiftStarted(ctx context.Context, target string, started time.Ti
 			if !h.UntilStart || !h.Since.Before(started) {
 				continue
 			}
-			if err := c.lift(target, h.ID, liftBody{By: by, Started: wall(started)}); err != nil {
+			if err := w.lift(target, h.ID, liftBody{By: by, Started: normalizeTime(started)}); err != nil {
 				return err
 			}
 			lifted = append(lifted, h)
@@ -121,36 +119,34 @@ func (l *Ledger) LiftStarted(ctx context.Context, target string, started time.Ti
 	if err != nil || len(lifted) == 0 {
 		return nil, err
 	}
-	return lifted, l.seal(ctx)
+	return lifted, l.updateHead(ctx)
 }
 
-// liftBody is how a hold or a note ended.
+// liftBody records the end of a hold, note or alarm.
 type liftBody struct {
 	By      string    `json:"by"`
-	Started time.Time `json:"started,omitzero"` // the start that ended it
-	Text    string    `json:"text,omitempty"`   // why
+	Started time.Time `json:"started,omitzero"` // the queue manager start that ended a hold
+	Text    string    `json:"text,omitempty"`   // reason
 }
 
-func (c *change) lift(target string, id int64, body liftBody) error {
-	_, err := c.noteValue(row{Kind: kindLift, Target: target, About: id}, body)
+func (w *writeTx) lift(target string, id int64, body liftBody) error {
+	_, err := w.appendJSON(row{Kind: kindLift, Target: target, About: id}, body)
 	return err
 }
 
-// holdStands is true for a row of the trail that is a hold which was not
-// lifted.
-const holdStands = "kind = '" + kindHold + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
+// activeHoldSQL selects the audit log rows of holds that have not been lifted.
+const activeHoldSQL = "kind = '" + kindHold + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
 
-// Holds gives the holds of a target that were not lifted, oldest first. Those
-// whose time is over are among them: whoever observes the target compares with
-// its clock.
+// Holds returns the target's holds that have not been lifted, oldest first. It includes
+// expired holds, because only the observer knows the target's clock.
 func (l *Ledger) Holds(ctx context.Context, target string) ([]Hold, error) {
-	holds, err := holdsOf(ctx, l.db, target)
+	holds, err := activeHolds(ctx, l.db, target)
 	if err != nil {
 		return nil, fmt.Errorf("reading the holds of %s: %w", target, err)
 	}
 	return holds, nil
 }
 
-func holdsOf(ctx context.Context, q querier, target string) ([]Hold, error) {
-	return entries(ctx, q, target, holdStands, func(h *Hold, r row) { h.ID, h.Target = r.Seq, r.Target })
+func activeHolds(ctx context.Context, q querier, target string) ([]Hold, error) {
+	return readEntries(ctx, q, target, activeHoldSQL, func(h *Hold, r row) { h.ID, h.Target = r.Seq, r.Target })
 }

@@ -1,28 +1,31 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// MaxBatch is how many deletes one intent may cover. After a crash each can
-// be seen to be done or not, which is why they may share one.
+// MaxBatch is how many deletes one intent may cover. Deletes can share an intent because,
+// after a crash, the result of each can be observed.
 const MaxBatch = 256
 
-// ErrNotIntended says that an outcome is of no open intent.
-var ErrNotIntended = errors.New("no such intent is open")
+// ErrNoIntent reports an outcome that matches no open intent.
+var ErrNoIntent = errors.New("no such intent is open")
 
-// intentBody is an intent as it stands in the trail.
+// intentBody is the body of an intent row.
 type intentBody struct {
 	Epoch   int64          `json:"epoch"`
 	Actions []storedAction `json:"actions"`
 }
 
-// intentRow is one open intent in its table.
+// intentRow is a row of the open_intent table.
 type intentRow struct {
 	target, task string
 	epoch        int64
@@ -30,41 +33,40 @@ type intentRow struct {
 	state        string
 }
 
-// intentID names the action at one place of an intent's row.
-func intentID(seq int64, place int) int64 { return seq*MaxBatch + int64(place) }
+// intentID returns the ID of the action at index in the intent row seq.
+func intentID(seq int64, index int) int64 { return seq*MaxBatch + int64(index) }
 
-func intentRowOf(id int64) int64 { return id / MaxBatch }
+func intentSeq(id int64) int64 { return id / MaxBatch }
 
-// Intend records that actions are about to be done; it is durable on return,
-// and nothing is sent before. One intent covers up to MaxBatch deletes of one
-// queue manager, or any other single action. ErrLeaseLost when the lease no
-// longer stands.
-func (l *Ledger) Intend(ctx context.Context, s *Lease, actions []plugins.Action) error {
-	f := s.firing
-	doing := fmt.Sprintf("recording the intent of %s, %d actions", f, len(actions))
+// RecordIntent durably records actions that are about to be performed. It must return
+// before any of them is sent. An intent covers either up to MaxBatch deletes on one queue
+// manager or a single other action. It returns ErrLeaseLost if the lease is no longer
+// valid.
+func (l *Ledger) Intend /*rename:Intend:RecordIntent*/ (ctx context.Context, lease *Lease, actions []plugins.Action) error {
+	f := lease.run
+	op := fmt.Sprintf("recording the intent of %s, %d actions", f, len(actions))
 	if err := checkBatch(actions); err != nil {
-		return fmt.Errorf("%s: %w", doing, err)
+		return fmt.Errorf("%s: %w", op, err)
 	}
-	body := intentBody{Epoch: s.epoch, Actions: make([]storedAction, len(actions))}
+	body := intentBody{Epoch: lease.epoch, Actions: make([]storedAction, len(actions))}
 	for i, a := range actions {
 		body.Actions[i] = storedAction(a)
 	}
-	err := l.change(ctx, doing, func(c *change) error {
-		if err := s.fence(c.ctx, c.tx, true); err != nil {
+	return l.update(ctx, op, func(w *writeTx) error {
+		if err := lease.fence(w.ctx, w.tx, true); err != nil {
 			return err
 		}
-		seq, err := c.noteValue(row{Kind: kindIntent, Target: f.Target, Task: f.Task, Run: f.Run}, body)
+		seq, err := w.appendJSON(row{Kind: kindIntent, Target: f.Target, Task: f.Task, Run: f.Run}, body)
 		if err != nil {
 			return err
 		}
-		return c.open(s, seq, actions)
+		return w.indexIntent(lease, seq, actions)
 	})
-	return err
 }
 
-// open adds the actions to those whose outcome is not known, in one statement:
-// one for each took most of the time of a batch.
-func (c *change) open(s *Lease, seq int64, actions []plugins.Action) error {
+// indexIntent adds the actions to the open_intent table. It uses a single statement,
+// because one per action dominated the cost of a batch.
+func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action) error {
 	ids := make([]string, len(actions))
 	for i, a := range actions {
 		ids[i] = a.ID
@@ -73,28 +75,28 @@ func (c *change) open(s *Lease, seq int64, actions []plugins.Action) error {
 	if err != nil {
 		return err
 	}
-	f, first := s.firing, intentID(seq, 0)
-	added, err := c.exec(`INSERT INTO open_intent (id, target, task, epoch, action, state)
+	f, first := lease.run, intentID(seq, 0)
+	added, err := w.exec(`INSERT INTO open_intent (id, target, task, epoch, action, state)
 		SELECT ? + key, ?, ?, ?, value, '' FROM json_each(?) WHERE true
-		ON CONFLICT (target, task, epoch, action) DO NOTHING`, first, f.Target, f.Task, s.epoch, string(list))
+		ON CONFLICT (target, task, epoch, action) DO NOTHING`, first, f.Target, f.Task, lease.epoch, string(list))
 	if err != nil || added == int64(len(actions)) {
 		return err
 	}
-	var before string
-	err = c.tx.QueryRowContext(c.ctx, `SELECT action FROM open_intent
+	var duplicate string
+	err = w.tx.QueryRowContext(w.ctx, `SELECT action FROM open_intent
 		WHERE target = ? AND task = ? AND epoch = ? AND id < ? AND action IN (SELECT value FROM json_each(?)) ORDER BY id`,
-		f.Target, f.Task, s.epoch, first, string(list)).Scan(&before)
+		f.Target, f.Task, lease.epoch, first, string(list)).Scan(&duplicate)
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("action %s was intended before and its outcome is not known", before)
+	return fmt.Errorf("action %s already has an open intent", duplicate)
 }
 
-// checkBatch tells whether the actions may share one intent.
+// checkBatch checks that the actions may share one intent.
 func checkBatch(actions []plugins.Action) error {
 	switch {
 	case len(actions) == 0:
-		return errors.New("no action")
+		return errors.New("no actions")
 	case len(actions) > MaxBatch:
 		return fmt.Errorf("at most %d deletes may share one intent", MaxBatch)
 	}
@@ -104,13 +106,84 @@ func checkBatch(actions []plugins.Action) error {
 		case a.ID == "":
 			return errors.New("an action has no ID")
 		case ids[a.ID]:
-			return fmt.Errorf("action %s stands twice", a.ID)
+			return fmt.Errorf("duplicate action %s", a.ID)
 		case len(actions) > 1 && a.Kind != plugins.KindDelete:
-			return fmt.Errorf("action %s is a %s, which has an intent of its own; only deletes share one", a.ID, a.Kind)
+			return fmt.Errorf("action %s of kind %s needs an intent of its own; only deletes can share one", a.ID, a.Kind)
 		case a.QueueManager != actions[0].QueueManager:
-			return fmt.Errorf("actions %s and %s are of two queue managers, %s and %s", actions[0].ID, a.ID, actions[0].QueueManager, a.QueueManager)
+			return fmt.Errorf("actions %s and %s belong to two queue managers, %s and %s", actions[0].ID, a.ID, actions[0].QueueManager, a.QueueManager)
 		}
 		ids[a.ID] = true
 	}
 	return nil
+}
+
+// OpenIntent is an action with a recorded intent but no final outcome.
+type OpenIntent struct {
+	ID        int64
+	Target    string
+	Task, Run string
+	Epoch     int64
+	At        time.Time     // when the intent was recorded
+	State     plugins.State // pending, unknown, or empty if no outcome was recorded
+	Live      bool          // its lease is still valid, so the action may be in progress
+	Action    plugins.Action
+}
+
+// OpenIntents returns the open intents of all tasks on a target, oldest first. An empty
+// target means all targets.
+func (l *Ledger) OpenIntents(ctx context.Context, target string) ([]OpenIntent, error) {
+	list, err := l.openIntents(ctx, target)
+	if err != nil {
+		return nil, fmt.Errorf("reading the open intents of %s: %w", cmp.Or(target, "all targets"), err)
+	}
+	return list, nil
+}
+
+func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, error) {
+	scan := func(rows *sql.Rows) (OpenIntent, error) {
+		var o OpenIntent
+		err := rows.Scan(&o.ID, &o.Target, &o.Task, &o.Epoch, &o.State, &o.Live, &o.Action.ID)
+		return o, err
+	}
+	list, err := queryAll(ctx, l.db, scan, `SELECT id, target, task, epoch, state,
+			EXISTS (SELECT 1 FROM lease s WHERE s.target = i.target AND s.task = i.task AND s.epoch = i.epoch AND s.holder <> '' AND s.until > ?1),
+			action
+		FROM open_intent i WHERE target = ?2 OR ?2 = '' ORDER BY id`, l.clock().UnixNano(), target)
+	if err != nil {
+		return nil, err
+	}
+	var loadedSeq int64 // the row that r and intent were read from
+	var r row
+	var intent intentBody
+	for i := range list {
+		o := &list[i]
+		if seq := intentSeq(o.ID); seq != loadedSeq {
+			if r, intent, err = l.readIntent(ctx, seq); err != nil {
+				return nil, err
+			}
+			loadedSeq = seq
+		}
+		index := int(o.ID % MaxBatch)
+		if index >= len(intent.Actions) || intent.Actions[index].ID != o.Action.ID {
+			return nil, &Broken{loadedSeq, "it does not contain action " + o.Action.ID + ", which is indexed as open"}
+		}
+		o.Run, o.At, o.Action = r.Run, r.timestamp(), plugins.Action(intent.Actions[index])
+	}
+	return list, nil
+}
+
+// readIntent reads an intent row from the audit log.
+func (l *Ledger) readIntent(ctx context.Context, seq int64) (row, intentBody, error) {
+	var intent intentBody
+	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND kind = ?", seq, kindIntent)
+	switch {
+	case err != nil:
+		return row{}, intent, err
+	case len(found) == 0:
+		return row{}, intent, &Broken{seq, "it is indexed as an open intent, but is not an intent"}
+	}
+	if err := json.Unmarshal(found[0].Body, &intent); err != nil {
+		return row{}, intent, fmt.Errorf("reading the intent in audit log row %d: %w", seq, err)
+	}
+	return found[0], intent, nil
 }

@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files")
 
-func golden(t *testing.T, name, got string) {
+func assertGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
@@ -34,10 +34,10 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-func batch(from, n int) []plugins.Action {
+func deleteBatch(from, n int) []plugins.Action {
 	actions := make([]plugins.Action, n)
 	for i := range actions {
-		actions[i] = deletion(fmt.Sprintf("AMQA%06d", from+i))
+		actions[i] = deleteAction(fmt.Sprintf("AMQA%06d", from+i))
 	}
 	return actions
 }
@@ -53,52 +53,51 @@ func fullAction() plugins.Action {
 	}
 }
 
-func TestIntentRules(t *testing.T) {
+func TestIntentValidation(t *testing.T) {
 	ctx := context.Background()
 	single := func(kind plugins.Kind) []plugins.Action { return []plugins.Action{{ID: "1", Kind: kind}} }
 	pair := func(kind plugins.Kind) []plugins.Action {
 		return []plugins.Action{{ID: "1", Kind: plugins.KindDelete}, {ID: "2", Kind: kind}}
 	}
-	elsewhere := batch(0, 2)
-	elsewhere[1].QueueManager = "PAYROLL"
-	l := openAt(t, folder(t), Options{})
-	lease := claim(t, l, firing(""))
+	mixed := deleteBatch(0, 2)
+	mixed[1].QueueManager = "PAYROLL"
+	l := mustOpen(t, stateDir(t), Options{})
+	lease := mustClaim(t, l, scheduledRun(""))
 	for name, test := range map[string]struct {
-		actions []plugins.Action
-		says    string // empty: accepted
+		actions  []plugins.Action
+		wantText string // empty if valid
 	}{
 		"none":               {nil, "no action"},
-		"most":               {batch(0, MaxBatch), ""},
-		"more":               {batch(1000, MaxBatch+1), "at most 256"},
+		"largest batch":      {deleteBatch(0, MaxBatch), ""},
+		"batch too large":    {deleteBatch(1000, MaxBatch+1), "at most 256"},
 		"command":            {single(plugins.KindCommand), ""},
 		"delete and command": {pair(plugins.KindCommand), "an intent of its own"},
 		"delete and archive": {pair(plugins.KindArchive), "an intent of its own"},
 		"delete and mark":    {pair(plugins.KindMarkArchived), "an intent of its own"},
 		"delete and custom":  {pair(plugins.KindCustom), "an intent of its own"},
-		"two queue managers": {elsewhere, "two queue managers"},
-		"twice":              {[]plugins.Action{deletion("x"), deletion("x")}, "stands twice"},
+		"two queue managers": {mixed, "two queue managers"},
+		"twice":              {[]plugins.Action{deleteAction("x"), deleteAction("x")}, "duplicate action"},
 		"without an ID":      {[]plugins.Action{{Kind: plugins.KindDelete}}, "no ID"},
 	} {
 		err := l.Intend(ctx, lease, test.actions)
-		if test.says == "" && err != nil || test.says != "" && (err == nil || !strings.Contains(err.Error(), test.says)) {
-			t.Errorf("%s: %v, want %q", name, err, test.says)
+		if test.wantText == "" && err != nil || test.wantText != "" && (err == nil || !strings.Contains(err.Error(), test.wantText)) {
+			t.Errorf("%s: %v, want %q", name, err, test.wantText)
 		}
 	}
-	if err := l.Intend(ctx, lease, batch(7, 1)); err == nil || !strings.Contains(err.Error(), "was intended before") {
-		t.Errorf("intended while open: %v", err)
+	if err := l.Intend(ctx, lease, deleteBatch(7, 1)); err == nil || !strings.Contains(err.Error(), "already has an open intent") {
+		t.Errorf("second intent for an open action: %v", err)
 	}
 }
 
-// Who asks of no target sees what is open on all of them.
-func TestOpenIntentsOfAll(t *testing.T) {
+func TestOpenIntentsOfAllTargets(t *testing.T) {
 	ctx := context.Background()
-	l := openAt(t, folder(t), Options{})
-	other := firing("03:00")
+	l := mustOpen(t, stateDir(t), Options{})
+	other := scheduledRun("03:00")
 	other.Target = "PAYROLL"
-	for _, f := range []Firing{firing("02:00"), other} {
-		action := deletion("AMQA000001")
+	for _, f := range []Firing{scheduledRun("02:00"), other} {
+		action := deleteAction("AMQA000001")
 		action.QueueManager = f.Target
-		must(t, l.Intend(ctx, claim(t, l, f), []plugins.Action{action}))
+		must(t, l.Intend(ctx, mustClaim(t, l, f), []plugins.Action{action}))
 	}
 	for target, want := range map[string][]string{"": {"ORDERS", "PAYROLL"}, "PAYROLL": {"PAYROLL"}, "QM1": nil} {
 		open, err := l.OpenIntents(ctx, target)
@@ -113,28 +112,27 @@ func TestOpenIntentsOfAll(t *testing.T) {
 	}
 }
 
-// What is open is what has no outcome that settles it; it comes back as it was
-// intended.
+// An intent stays open until it has a final outcome, and its action round-trips.
 func TestOutcomes(t *testing.T) {
 	ctx := context.Background()
-	for state, stays := range map[plugins.State]bool{
+	for state, staysOpen := range map[plugins.State]bool{
 		plugins.Done: false, plugins.Failed: false, plugins.Skipped: false, plugins.Retry: false,
 		plugins.Pending: true, plugins.Unknown: true,
 	} {
 		t.Run(string(state), func(t *testing.T) {
 			clock := newClock()
-			l := openAt(t, folder(t), Options{Clock: clock.Now})
-			lease := claim(t, l, firing("02:00"))
+			l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
+			lease := mustClaim(t, l, scheduledRun("02:00"))
 			action := fullAction()
 			must(t, l.Intend(ctx, lease, []plugins.Action{action}))
 			must(t, l.Seen(ctx, lease, []plugins.Result{{Action: "1", State: state, Evidence: "seen"}}))
 			open, err := l.OpenIntents(ctx, "ORDERS")
 			must(t, err)
-			if !stays {
+			if !staysOpen {
 				if len(open) != 0 {
 					t.Errorf("open: %+v", open)
 				}
-				must(t, l.Intend(ctx, lease, []plugins.Action{action})) // a next round may use the ID again
+				must(t, l.Intend(ctx, lease, []plugins.Action{action})) // the ID can be reused
 				return
 			}
 			want := []OpenIntent{{
@@ -147,65 +145,65 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-func TestOutcomesRefused(t *testing.T) {
+func TestInvalidOutcomes(t *testing.T) {
 	ctx := context.Background()
-	l := openAt(t, folder(t), Options{})
-	lease := claim(t, l, firing(""))
-	must(t, l.Intend(ctx, lease, batch(1, 2)))
+	l := mustOpen(t, stateDir(t), Options{})
+	lease := mustClaim(t, l, scheduledRun(""))
+	must(t, l.Intend(ctx, lease, deleteBatch(1, 2)))
 	done := func(id string) plugins.Result { return plugins.Result{Action: id, State: plugins.Done} }
-	if err := l.Seen(ctx, lease, []plugins.Result{done("AMQA000001"), done("AMQA000009")}); !errors.Is(err, ErrNotIntended) {
+	if err := l.Seen(ctx, lease, []plugins.Result{done("AMQA000001"), done("AMQA000009")}); !errors.Is(err, ErrNoIntent) {
 		t.Errorf("got %v", err)
 	}
-	if err := l.Seen(ctx, lease, []plugins.Result{{Action: "AMQA000001", State: plugins.Planned}}); err == nil || !strings.Contains(err.Error(), "no outcome") {
+	if err := l.Seen(ctx, lease, []plugins.Result{{Action: "AMQA000001", State: plugins.Planned}}); err == nil || !strings.Contains(err.Error(), "not a valid outcome") {
 		t.Errorf("got %v", err)
 	}
 	open, err := l.OpenIntents(ctx, "ORDERS")
 	must(t, err)
 	if len(open) != 2 {
-		t.Errorf("%d open after two refused, want both", len(open))
+		t.Errorf("%d open intents after rejected outcomes, want 2", len(open))
 	}
 	if open, err := l.OpenIntents(ctx, "PAYROLL"); err != nil || len(open) != 0 {
 		t.Errorf("another target: %v, %v", open, err)
 	}
 }
 
-// What another task left open may be settled when its lease no longer stands,
-// and only by who has a lease on the same target.
-func TestSettle(t *testing.T) {
+// Reconciling an intent requires that its lease has expired and that the caller holds a
+// lease on the same target.
+func TestReconcile(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
-	l := openAt(t, folder(t), Options{Clock: clock.Now})
-	first := claim(t, l, firing("1"))
-	must(t, l.Intend(ctx, first, batch(1, 1)))
+	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
+	first := mustClaim(t, l, scheduledRun("1"))
+	must(t, l.Intend(ctx, first, deleteBatch(1, 1)))
 	open, err := l.OpenIntents(ctx, "ORDERS")
 	must(t, err)
-	gone := []Settlement{{Intent: open[0].ID, State: plugins.Done, Evidence: "gone"}}
-	f := firing("1")
+	results := []Settlement{{Intent: open[0].ID, State: plugins.Done, Evidence: "gone"}}
+	f := scheduledRun("1")
 	f.Task, f.For = "structures", time.Hour
-	other := claim(t, l, f)
-	if err := l.Settle(ctx, other, gone); err == nil || !strings.Contains(err.Error(), "still stands") {
-		t.Errorf("settled what is being done: %v", err)
+	other := mustClaim(t, l, f)
+	if err := l.Settle(ctx, other, results); err == nil || !strings.Contains(err.Error(), "still valid") {
+		t.Errorf("reconciled an action in progress: %v", err)
 	}
 	f.Target = "PAYROLL"
-	if err := l.Settle(ctx, claim(t, l, f), gone); !errors.Is(err, ErrNotIntended) {
-		t.Errorf("settled on another target: %v", err)
+	if err := l.Settle(ctx, mustClaim(t, l, f), results); !errors.Is(err, ErrNoIntent) {
+		t.Errorf("reconciled from another target: %v", err)
 	}
 	clock.Advance(time.Minute)
-	must(t, l.Settle(ctx, other, gone))
-	if err := l.Settle(ctx, other, gone); !errors.Is(err, ErrNotIntended) {
-		t.Errorf("settled twice: %v", err)
+	must(t, l.Settle(ctx, other, results))
+	if err := l.Settle(ctx, other, results); !errors.Is(err, ErrNoIntent) {
+		t.Errorf("reconciled twice: %v", err)
 	}
 }
 
-// The stored form of an intent and an outcome outlives this version.
-func TestStoredForm(t *testing.T) {
+// The format of audit log rows must not change, or existing ledgers become unreadable.
+func TestStoredFormat(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
-	l := openAt(t, folder(t), Options{Clock: clock.Now})
-	lease := claim(t, l, firing("02:00"))
+	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
+	lease := mustClaim(t, l, scheduledRun("02:00"))
 	must(t, l.Intend(ctx, lease, []plugins.Action{fullAction()}))
 	must(t, l.Seen(ctx, lease, []plugins.Result{{Action: "1", State: plugins.Failed, Evidence: "CPF7022"}}))
-	must(t, l.Missed(ctx, firing("01:00"), "no agent was running"))
+	must(t, l.Missed(ctx, scheduledRun("01:00"), "no agent was running"))
 	must(t, lease.Release(ctx, "failed"))
 	hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000007", Reason: "case 4711", By: "operator", Until: clock.Now().Add(time.Hour)})
 	must(t, err)
@@ -213,28 +211,28 @@ func TestStoredForm(t *testing.T) {
 	_, err = l.AddNote(ctx, Note{Target: "ORDERS", Kind: Saved, Library: "QMORDERS", Segment: "AMQA000007", Text: "BRMS nightly", By: "job"})
 	must(t, err)
 	must(t, l.Accept(ctx, "operator", "moved"))
-	found, err := rows(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq > 1 ORDER BY seq")
+	found, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq > 1 ORDER BY seq")
 	must(t, err)
 	var text strings.Builder
 	for _, r := range found {
-		body, _, _ := strings.Cut(string(r.Body), `,"was"`) // a sum, other in each ledger
+		body, _, _ := strings.Cut(string(r.Body), `,"was"`) // the old head differs in each ledger
 		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s about=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.About, body)
 	}
-	golden(t, "stored.txt", text.String())
+	assertGolden(t, "stored.txt", text.String())
 }
 
 func BenchmarkIntents(b *testing.B) {
 	ctx := context.Background()
-	l := openAt(b, folder(b), Options{})
-	f := firing("")
+	l := mustOpen(b, stateDir(b), Options{})
+	f := scheduledRun("")
 	f.For = time.Hour
-	lease := claim(b, l, f)
-	actions := batch(0, MaxBatch)
+	lease := mustClaim(b, l, f)
+	actions := deleteBatch(0, MaxBatch)
 	results := make([]plugins.Result, len(actions))
 	for i, a := range actions {
 		results[i] = plugins.Result{Action: a.ID, State: plugins.Done, Evidence: "it is no longer listed"}
 	}
-	b.Run("intend and see 256 deletes", func(b *testing.B) {
+	b.Run("intent and outcome of 256 deletes", func(b *testing.B) {
 		for b.Loop() {
 			must(b, l.Intend(ctx, lease, actions))
 			must(b, l.Seen(ctx, lease, results))

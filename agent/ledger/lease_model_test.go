@@ -13,19 +13,19 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// leaseModel is what leases are, without a database: two processes (handles),
-// one target, two tasks, a clock.
+// leaseModel is an in-memory model of the leases of two processes, for two tasks on one
+// target.
 type leaseModel struct {
 	t       *rapid.T
 	clock   *fakeClock
 	ledgers []*Ledger
 	target  string
 
-	tasks  map[string]*modelTask
-	fired  map[[2]string]bool // task, key: run to its end
-	leases []*modelLease
-	open   map[string]bool // actions whose outcome is not known
-	n      int
+	tasks     map[string]*modelTask
+	completed map[[2]string]bool // keyed by task and run key
+	leases    []*modelLease
+	open      map[string]bool // actions with an open intent
+	n         int
 }
 
 type modelTask struct {
@@ -43,20 +43,19 @@ type modelLease struct {
 	until  time.Time
 }
 
-// current tells whether nobody took the lease over and it was not released;
-// stands, whether it has not run out either.
-func (m *leaseModel) current(s *modelLease) bool {
+// isCurrent reports whether the lease has been neither taken over nor released.
+func (m *leaseModel) isCurrent(s *modelLease) bool {
 	task := m.tasks[s.task]
 	return task.epoch == s.epoch && task.held
 }
 
-func (m *leaseModel) stands(s *modelLease) bool {
-	return m.current(s) && m.clock.Now().Before(s.until)
+func (m *leaseModel) isValid(s *modelLease) bool {
+	return m.isCurrent(s) && m.clock.Now().Before(s.until)
 }
 
-func (m *leaseModel) expect(what string, ok bool, err error) {
+func (m *leaseModel) expect(op string, ok bool, err error) {
 	if ok && err != nil || !ok && !errors.Is(err, ErrLeaseLost) {
-		m.t.Fatalf("%s: expected %v, got %v", what, ok, err)
+		m.t.Fatalf("%s: expected %v, got %v", op, ok, err)
 	}
 }
 
@@ -64,14 +63,14 @@ func (m *leaseModel) Claim(t *rapid.T) {
 	name := rapid.SampledFrom([]string{"receivers", "structures"}).Draw(t, "task")
 	key := rapid.SampledFrom([]string{"", "1", "2", "3", "4", "5"}).Draw(t, "key")
 	l := rapid.SampledFrom(m.ledgers).Draw(t, "ledger")
-	f := firing(key)
+	f := scheduledRun(key)
 	f.Target, f.Task, f.For = m.target, name, time.Duration(rapid.IntRange(1, 60).Draw(t, "for"))*time.Second
 	task := m.tasks[name]
 	lease, err := l.Claim(context.Background(), f)
 	switch held := new(Held); {
-	case m.fired[[2]string{name, key}]:
+	case m.completed[[2]string{name, key}]:
 		if !errors.Is(err, ErrFired) {
-			t.Fatalf("key %s was fired, got %v", key, err)
+			t.Fatalf("key %s has completed, got %v", key, err)
 		}
 	case task.held && m.clock.Now().Before(task.until):
 		if !errors.As(err, &held) || !held.Until.Equal(task.until) {
@@ -97,49 +96,49 @@ func (m *leaseModel) pick(t *rapid.T) *modelLease {
 
 func (m *leaseModel) Check(t *rapid.T) {
 	s := m.pick(t)
-	m.expect("check", m.stands(s), s.lease.Check(context.Background()))
+	m.expect("check", m.isValid(s), s.lease.Check(context.Background()))
 }
 
 func (m *leaseModel) Renew(t *rapid.T) {
 	s := m.pick(t)
-	stands := m.stands(s)
-	m.expect("renew", stands, s.lease.Renew(context.Background()))
-	if stands {
-		s.until = m.clock.Now().Add(s.lease.firing.For)
+	valid := m.isValid(s)
+	m.expect("renew", valid, s.lease.Renew(context.Background()))
+	if valid {
+		s.until = m.clock.Now().Add(s.lease.run.For)
 		m.tasks[s.task].until = s.until
 	}
 }
 
 func (m *leaseModel) Release(t *rapid.T) {
 	s := m.pick(t)
-	current := m.current(s)
+	current := m.isCurrent(s)
 	m.expect("release", current, s.lease.Release(context.Background(), "done"))
 	if current {
 		m.tasks[s.task].held = false
 		if s.key != "" {
-			m.fired[[2]string{s.task, s.key}] = true
+			m.completed[[2]string{s.task, s.key}] = true
 		}
 	}
 }
 
-func (m *leaseModel) Intend(t *rapid.T) {
+func (m *leaseModel) RecordIntent(t *rapid.T) {
 	s := m.pick(t)
 	m.n++
-	action := deletion(time.Duration(m.n).String())
-	stands := m.stands(s)
-	m.expect("intend", stands, s.ledger.Intend(context.Background(), s.lease, []plugins.Action{action}))
-	if stands {
+	action := deleteAction(time.Duration(m.n).String())
+	valid := m.isValid(s)
+	m.expect("intend", valid, s.ledger.Intend(context.Background(), s.lease, []plugins.Action{action}))
+	if valid {
 		m.open[action.ID] = true
 	}
 }
 
-func (m *leaseModel) Seen(t *rapid.T) {
+func (m *leaseModel) RecordOutcome(t *rapid.T) {
 	s := m.pick(t)
 	open, err := s.ledger.OpenIntents(context.Background(), m.target)
 	must(t, err)
 	for _, o := range open {
 		if o.Task == s.task && o.Epoch == s.epoch {
-			current := m.current(s)
+			current := m.isCurrent(s)
 			m.expect("seen", current, s.ledger.Seen(context.Background(), s.lease, []plugins.Result{{Action: o.Action.ID, State: plugins.Done}}))
 			if current {
 				delete(m.open, o.Action.ID)
@@ -153,17 +152,18 @@ func (m *leaseModel) Advance(t *rapid.T) {
 	m.clock.Advance(time.Duration(rapid.IntRange(1, 40).Draw(t, "seconds")) * time.Second)
 }
 
-// Invariant: at most one lease of a task stands, and what is open is open.
+// Invariant checks that each task has at most one valid lease and that the open intents
+// match.
 func (m *leaseModel) Invariant(t *rapid.T) {
-	standing := map[string]int{}
+	valid := map[string]int{}
 	for _, s := range m.leases {
 		if s.lease.Check(context.Background()) == nil {
-			standing[s.task]++
+			valid[s.task]++
 		}
 	}
-	for task, n := range standing {
+	for task, n := range valid {
 		if n > 1 {
-			t.Fatalf("%d leases of %s stand", n, task)
+			t.Fatalf("%d leases of %s are valid", n, task)
 		}
 	}
 	open, err := m.ledgers[0].OpenIntents(context.Background(), m.target)
@@ -175,20 +175,20 @@ func (m *leaseModel) Invariant(t *rapid.T) {
 
 func TestLeasesAgainstModel(t *testing.T) {
 	testrun.Checks(t, 25, 300)
-	dir := folder(t)
+	dir := stateDir(t)
 	clock := newClock()
-	ledgers := []*Ledger{openAt(t, dir, Options{Clock: clock.Now}), openAt(t, dir, Options{Clock: clock.Now})}
+	ledgers := []*Ledger{mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})}
 	n := 0
 	rapid.Check(t, func(t *rapid.T) {
 		n++
 		m := &leaseModel{
 			t: t, clock: clock, ledgers: ledgers, target: fmt.Sprint("QM", n),
-			fired: map[[2]string]bool{}, open: map[string]bool{},
+			completed: map[[2]string]bool{}, open: map[string]bool{},
 			tasks: map[string]*modelTask{"receivers": {}, "structures": {}},
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"claim": m.Claim, "check": m.Check, "renew": m.Renew, "release": m.Release,
-			"intend": m.Intend, "seen": m.Seen, "advance": m.Advance, "": m.Invariant,
+			"intend": m.RecordIntent, "seen": m.RecordOutcome, "advance": m.Advance, "": m.Invariant,
 		})
 	})
 	if _, err := ledgers[1].Verify(context.Background()); err != nil {

@@ -10,15 +10,15 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-func TestLeaseIsForOne(t *testing.T) {
+func TestLeaseIsExclusive(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
-	dir := folder(t)
-	a, b := openAt(t, dir, Options{Clock: clock.Now}), openAt(t, dir, Options{Clock: clock.Now})
-	first := claim(t, a, firing("02:00"))
+	dir := stateDir(t)
+	a, b := mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})
+	first := mustClaim(t, a, scheduledRun("02:00"))
 
 	held := new(Held)
-	if _, err := b.Claim(ctx, firing("03:00")); !errors.As(err, &held) {
+	if _, err := b.Claim(ctx, scheduledRun("03:00")); !errors.As(err, &held) {
 		t.Fatalf("claimed twice: %v", err)
 	}
 	if want := (Held{By: "host1/4711", Until: clock.Now().Add(time.Minute)}); *held != want {
@@ -29,47 +29,47 @@ func TestLeaseIsForOne(t *testing.T) {
 	if err := first.Check(ctx); !errors.Is(err, ErrLeaseLost) {
 		t.Errorf("a released lease: %v", err)
 	}
-	if _, err := b.Claim(ctx, firing("02:00")); !errors.Is(err, ErrFired) {
-		t.Errorf("fired twice: %v", err)
+	if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.Is(err, ErrFired) {
+		t.Errorf("claimed a completed run: %v", err)
 	}
-	second := claim(t, b, firing("03:00"))
+	second := mustClaim(t, b, scheduledRun("03:00"))
 	if second.Epoch() != first.Epoch()+1 {
 		t.Errorf("epoch %d after %d", second.Epoch(), first.Epoch())
 	}
-	other := firing("02:00")
+	other := scheduledRun("02:00")
 	other.Task = "structures"
-	claim(t, a, other) // another task on the same target has a lease of its own
+	mustClaim(t, a, other) // leases are per task
 }
 
-// A process that is frozen longer than its lease and wakes does nothing more:
-// neither by its own clock alone nor after another took over.
-func TestFrozen(t *testing.T) {
+// A process that was suspended beyond its lease cannot act, whether or not the lease was
+// taken over.
+func TestSuspendedHolder(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
-	dir := folder(t)
-	a, b := openAt(t, dir, Options{Clock: clock.Now}), openAt(t, dir, Options{Clock: clock.Now})
-	frozen := claim(t, a, firing("02:00"))
-	must(t, a.Intend(ctx, frozen, []plugins.Action{deletion("AMQA000001"), deletion("AMQA000002")}))
+	dir := stateDir(t)
+	a, b := mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})
+	suspended := mustClaim(t, a, scheduledRun("02:00"))
+	must(t, a.Intend(ctx, suspended, []plugins.Action{deleteAction("AMQA000001"), deleteAction("AMQA000002")}))
 	clock.Advance(time.Minute)
 
-	lost := func(what string, err error) {
+	assertLost := func(op string, err error) {
 		t.Helper()
 		if !errors.Is(err, ErrLeaseLost) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: %v", op, err)
 		}
 	}
-	lost("check", frozen.Check(ctx))
-	lost("renew", frozen.Renew(ctx))
-	lost("intend", a.Intend(ctx, frozen, []plugins.Action{deletion("AMQA000003")}))
-	must(t, a.Seen(ctx, frozen, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}})) // it is true, and nobody else was there
+	assertLost("check", suspended.Check(ctx))
+	assertLost("renew", suspended.Renew(ctx))
+	assertLost("intend", a.Intend(ctx, suspended, []plugins.Action{deleteAction("AMQA000003")}))
+	must(t, a.Seen(ctx, suspended, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}})) // allowed until the takeover
 
-	next := claim(t, b, firing("02:00"))
+	next := mustClaim(t, b, scheduledRun("02:00"))
 	if next.Attempt() != 2 {
 		t.Errorf("attempt %d, want 2", next.Attempt())
 	}
-	lost("check after", frozen.Check(ctx))
-	lost("seen after", a.Seen(ctx, frozen, []plugins.Result{{Action: "AMQA000002", State: plugins.Done}}))
-	lost("release after", frozen.Release(ctx, "done"))
+	assertLost("check after", suspended.Check(ctx))
+	assertLost("seen after", a.Seen(ctx, suspended, []plugins.Result{{Action: "AMQA000002", State: plugins.Done}}))
+	assertLost("release after", suspended.Release(ctx, "done"))
 
 	open, err := b.OpenIntents(ctx, "ORDERS")
 	must(t, err)
@@ -83,22 +83,21 @@ func TestFrozen(t *testing.T) {
 	}
 }
 
-// The wall clock is what other processes judge by; the monotonic one is what
-// nobody sets back. The lease ends by the first of them.
-func TestLeft(t *testing.T) {
+// A lease expires as soon as either the wall clock or the monotonic clock says so.
+func TestTimeUntil(t *testing.T) {
 	now := time.Now() // has both readings
 	until := now.Add(time.Minute)
 	for _, test := range []struct {
-		name string
-		now  time.Time
-		over bool
+		name    string
+		now     time.Time
+		expired bool
 	}{
 		{"both before", now.Add(59 * time.Second), false},
 		{"both after", now.Add(time.Minute), true},
-		{"wall clock went on while the system slept", now.Round(0).Add(2 * time.Minute), true},
+		{"wall clock advanced during system sleep", now.Round(0).Add(2 * time.Minute), true},
 	} {
-		if over := left(test.now, until) <= 0; over != test.over {
-			t.Errorf("%s: over %v, want %v", test.name, over, test.over)
+		if expired := timeUntil(test.now, until) <= 0; expired != test.expired {
+			t.Errorf("%s: expired is %v, want %v", test.name, expired, test.expired)
 		}
 	}
 }
@@ -106,9 +105,9 @@ func TestLeft(t *testing.T) {
 func TestRenew(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
-	dir := folder(t)
-	a, b := openAt(t, dir, Options{Clock: clock.Now}), openAt(t, dir, Options{Clock: clock.Now})
-	lease := claim(t, a, firing("02:00"))
+	dir := stateDir(t)
+	a, b := mustOpen(t, dir, Options{Clock: clock.Now}), mustOpen(t, dir, Options{Clock: clock.Now})
+	lease := mustClaim(t, a, scheduledRun("02:00"))
 	for range 5 {
 		clock.Advance(40 * time.Second)
 		must(t, lease.Renew(ctx))
@@ -116,53 +115,53 @@ func TestRenew(t *testing.T) {
 		if got := lease.Left(); got != time.Minute {
 			t.Errorf("%s left, want a minute", got)
 		}
-		if _, err := b.Claim(ctx, firing("02:00")); !errors.As(err, new(*Held)) {
+		if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.As(err, new(*Held)) {
 			t.Errorf("taken over: %v", err)
 		}
 	}
 }
 
-func TestClaimRefuses(t *testing.T) {
-	l := openAt(t, folder(t), Options{})
-	for says, change := range map[string]func(*Firing){
+func TestClaimValidation(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	for wantText, change := range map[string]func(*Firing){
 		"target is missing": func(f *Firing) { f.Target = "" },
 		"task is missing":   func(f *Firing) { f.Task = " " },
 		"by is missing":     func(f *Firing) { f.By = "" },
-		"which is no time":  func(f *Firing) { f.For = 0 },
-		"more than one":     func(f *Firing) { f.Key = "a\nb" },
+		"must be positive":  func(f *Firing) { f.For = 0 },
+		"line break":        func(f *Firing) { f.Key = "a\nb" },
 		"not UTF-8":         func(f *Firing) { f.Run = "\xff" },
-		"bytes, more than":  func(f *Firing) { f.Policy = strings.Repeat("x", maxLine+1) },
+		"bytes, more than":  func(f *Firing) { f.Policy = strings.Repeat("x", maxFieldBytes+1) },
 	} {
-		f := firing("k")
+		f := scheduledRun("k")
 		change(&f)
-		if _, err := l.Claim(context.Background(), f); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v, want an error that says %q", err, says)
+		if _, err := l.Claim(context.Background(), f); err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("got %v, want an error containing %q", err, wantText)
 		}
 	}
 }
 
-func TestByHand(t *testing.T) {
-	l := openAt(t, folder(t), Options{})
-	for range 3 { // without a key nothing is fired twice
-		lease := claim(t, l, firing(""))
+func TestManualRuns(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	for range 3 { // a run without a key can be repeated
+		lease := mustClaim(t, l, scheduledRun(""))
 		must(t, lease.Release(context.Background(), "done"))
 	}
 }
 
-// A firing that nobody ran is recorded once, whoever finds out, and can still
-// be claimed; one that was run is not missed.
-func TestMissed(t *testing.T) {
+// A missed run is recorded once and can still be claimed. A completed run cannot be
+// marked as missed.
+func TestRecordMissed(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
-	l := openAt(t, folder(t), Options{Clock: clock.Now})
-	must(t, l.Missed(ctx, firing("05-26T02:00"), "no agent was running"))
-	must(t, l.Missed(ctx, firing("05-26T02:00"), "found again"))
+	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
+	must(t, l.Missed(ctx, scheduledRun("05-26T02:00"), "no agent was running"))
+	must(t, l.Missed(ctx, scheduledRun("05-26T02:00"), "found again"))
 	clock.Advance(time.Minute)
-	must(t, l.Missed(ctx, firing("05-27T02:00"), "no agent was running"))
+	must(t, l.Missed(ctx, scheduledRun("05-27T02:00"), "no agent was running"))
 	clock.Advance(time.Minute)
-	lease := claim(t, l, firing("05-27T02:00"))
+	lease := mustClaim(t, l, scheduledRun("05-27T02:00"))
 	must(t, lease.Release(ctx, "done"))
-	must(t, l.Missed(ctx, firing("05-27T02:00"), "it was not"))
+	must(t, l.Missed(ctx, scheduledRun("05-27T02:00"), "it was not"))
 
 	got, err := l.Firings(ctx, "ORDERS", "receivers", 0)
 	must(t, err)
@@ -175,8 +174,7 @@ func TestMissed(t *testing.T) {
 	}
 }
 
-// What was abandoned can be claimed again at once, under its own key; what was
-// released can't.
+// An abandoned run can be claimed again immediately; a released one cannot.
 func TestAbandon(t *testing.T) {
 	l, err := Open(t.Context(), t.TempDir()+"/state", Options{})
 	if err != nil {
@@ -189,15 +187,15 @@ func TestAbandon(t *testing.T) {
 		if err != nil || lease.Attempt() != attempt {
 			t.Fatalf("attempt %d: %v", attempt, err)
 		}
-		give := lease.Abandon
+		release := lease.Abandon
 		if attempt == 3 {
-			give = lease.Release
+			release = lease.Release
 		}
-		if err := give(t.Context(), "interrupted"); err != nil {
+		if err := release(t.Context(), "interrupted"); err != nil {
 			t.Fatal(err)
 		}
 		if err := lease.Check(t.Context()); !errors.Is(err, ErrLeaseLost) {
-			t.Errorf("it still stands: %v", err)
+			t.Errorf("the lease is still valid: %v", err)
 		}
 	}
 	if _, err := l.Claim(t.Context(), f); !errors.Is(err, ErrFired) {

@@ -28,12 +28,12 @@ const FileName = sqlite.FileName
 
 // Database errors that any function may wrap. See package sqlite.
 var (
-	ErrNone     = sqlite.ErrNotExist
+	ErrNone     = /*rename:ErrNone:ErrNotExist*/ sqlite.ErrNotExist
 	ErrBusy     = sqlite.ErrBusy
 	ErrFull     = sqlite.ErrFull
 	ErrReadOnly = sqlite.ErrReadOnly
-	ErrForeign  = sqlite.ErrNotLedger
-	ErrDamaged  = sqlite.ErrCorrupt
+	ErrForeign  = /*rename:ErrForeign:ErrNotLedger*/ sqlite.ErrNotLedger
+	ErrDamaged  = /*rename:ErrDamaged:ErrCorrupt*/ sqlite.ErrCorrupt
 )
 
 // Options configure a ledger. The zero value is suitable for production.
@@ -61,7 +61,7 @@ type Ledger struct {
 	db        *sql.DB
 	dir       string
 	clock     func() time.Time
-	head      head
+	head      headFile
 	readOnly  bool
 	diskFull  bool
 	version   int           // schema version; set only if readOnly
@@ -73,9 +73,9 @@ type Ledger struct {
 }
 
 func newLedger(db *sql.DB, dir string, options Options) *Ledger {
-	l := &Ledger{db: db, dir: dir, clock: options.Clock, head: head{fsys.At(dir), headFile}, writeLock: make(chan struct{}, 1)}
+	l := &Ledger{db: db, dir: dir, clock: options.Clock, head: headFile{fsys.At(dir), headFileName}, writeLock: make(chan struct{}, 1)}
 	if options.Head != "" {
-		l.head = head{fsys.At(filepath.Dir(options.Head)), filepath.Base(options.Head)}
+		l.head = headFile{fsys.At(filepath.Dir(options.Head)), filepath.Base(options.Head)}
 	}
 	if l.clock == nil {
 		l.clock = time.Now
@@ -97,8 +97,8 @@ func Open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 	db, err := sqlite.Open(ctx, dir, options.sqliteOptions(), func(db *sql.DB) error {
 		// The random first row makes the hash chain unique to this ledger.
-		return newLedger(db, dir, options).change(ctx, "starting the audit log", func(c *change) error {
-			_, err := c.note(row{Kind: kindCreated, Body: []byte(rand.Text())})
+		return newLedger(db, dir, options).update(ctx, "starting the audit log", func(w *writeTx) error {
+			_, err := w.appendRow(row{Kind: kindCreated, Body: []byte(rand.Text())})
 			return err
 		})
 	})
@@ -106,7 +106,7 @@ func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 		return nil, err
 	}
 	l := newLedger(db, filepath.Clean(dir), options)
-	if err := l.head.first(ctx, l); err != nil {
+	if err := l.head.ensure(ctx, l); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil

@@ -9,147 +9,148 @@ import (
 	"time"
 )
 
-// NoteKind says what the site's own jobs did.
+// NoteKind is the kind of event that a note records.
 type NoteKind string
 
-// The kinds of notes (docs/transcript.md, NOTE).
+// Note kinds (docs/transcript.md, NOTE).
 const (
-	DataBackup    NoteKind = "data-backup"    // of the queue manager's data, to be brought up to date from the log
-	PageSetBackup NoteKind = "pageset-backup" // of the page sets (z/OS)
-	Saved         NoteKind = "saved"          // a segment was saved by the site
+	DataBackup    NoteKind = "data-backup"    // backup of queue manager data, to be rolled forward from the log
+	PageSetBackup NoteKind = "pageset-backup" // backup of the page sets (z/OS)
+	Saved         NoteKind = "saved"          // the site saved a segment
 	Shipped       NoteKind = "shipped"        // a segment was sent to another site
-	Replayed      NoteKind = "replayed"       // another site has worked through the log up to there
+	Replayed      NoteKind = "replayed"       // another site has replayed the log up to this point
 )
 
-// ParseNoteKind reads one of the five words.
-func ParseNoteKind(word string) (NoteKind, error) {
-	switch k := NoteKind(strings.ToLower(strings.TrimSpace(word))); k {
+// ParseNoteKind parses a note kind, ignoring case and surrounding space.
+func ParseNoteKind(name string) (NoteKind, error) {
+	switch k := NoteKind(strings.ToLower(strings.TrimSpace(name))); k {
 	case DataBackup, PageSetBackup, Saved, Shipped, Replayed:
 		return k, nil
 	default:
-		return "", fmt.Errorf("note %q is none of %s, %s, %s, %s, %s", word, DataBackup, PageSetBackup, Saved, Shipped, Replayed)
+		return "", fmt.Errorf("unknown note kind %q; use %s, %s, %s, %s or %s", name, DataBackup, PageSetBackup, Saved, Shipped, Replayed)
 	}
 }
 
-// ErrNoNote says that no note of this ID counts for the target.
-var ErrNoNote = errors.New("no such note counts")
+// ErrNoNote reports that the target has no active note with the given ID.
+var ErrNoNote = errors.New("no such active note")
 
-// Note is what one of the site's own jobs did, with the marks of that moment.
+// Note records an event in the site's own jobs, such as a backup, and its position in the
+// log.
 type Note struct {
 	ID       int64     `json:"-"`
 	Target   string    `json:"-"`
-	At       time.Time `json:"at"` // by the target's clock, where it has one of its own
+	At       time.Time `json:"at"` // by the target's clock
 	Kind     NoteKind  `json:"kind"`
 	Library  string    `json:"library,omitempty"`
 	Segment  string    `json:"segment,omitempty"`
-	Position string    `json:"position,omitempty"` // as the platform gives it
+	Position string    `json:"position,omitempty"` // in the platform's format
 	Text     string    `json:"text,omitempty"`
-	By       string    `json:"by,omitempty"` // who wrote it
-	Ended    NoteEnd   `json:"-"`            // zero: it counts
+	By       string    `json:"by,omitempty"` // who added the note
+	Ended    NoteEnd   `json:"-"`            // zero while the note is active
 }
 
-// NoteEnd says that a note counts no more: the backup is not kept any longer.
+// NoteEnd records that a note no longer applies, for example because the backup has
+// expired.
 type NoteEnd struct {
-	At   time.Time // by the clock of this machine; zero: it did not end
+	At   time.Time // by the ledger's clock; zero while the note is active
 	By   string
 	Text string
 }
 
-// AddNote records a note and gives it with its ID. At is now when it is zero.
-// A segment may be given as LIBRARY/SEGMENT. Saved needs a segment, the others a
-// segment or a position: without a mark a note keeps and frees nothing.
+// AddNote records a note and returns it with its ID. At defaults to the current time.
+// Segment may have the form LIBRARY/SEGMENT. A Saved note requires a segment; other kinds
+// require a segment or a position, since they would otherwise have no effect.
 func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
-	doing := "noting " + string(n.Kind) + " of " + n.Target
+	op := "adding a " + string(n.Kind) + " note for " + n.Target
 	if n.At.IsZero() {
 		n.At = l.clock()
 	}
-	n.At = wall(n.At)
-	n.Library, n.Segment = qualified(n.Library, n.Segment)
+	n.At = normalizeTime(n.At)
+	n.Library, n.Segment = splitSegmentName(n.Library, n.Segment)
 	n.Position, n.Text = strings.TrimSpace(n.Position), strings.TrimSpace(n.Text)
-	if err := n.check(); err != nil {
-		return Note{}, fmt.Errorf("%s: %w", doing, err)
+	if err := n.validate(); err != nil {
+		return Note{}, fmt.Errorf("%s: %w", op, err)
 	}
 	var err error
-	if n.ID, err = l.enter(ctx, doing, row{Kind: kindNote, Target: n.Target}, n); n.ID == 0 {
+	if n.ID, err = l.addEntry(ctx, op, row{Kind: kindNote, Target: n.Target}, n); n.ID == 0 {
 		return Note{}, err
 	}
 	return n, err
 }
 
-func (n Note) check() error {
+func (n Note) validate() error {
 	if _, err := ParseNoteKind(string(n.Kind)); err != nil {
 		return err
 	}
-	if err := oneLine("target", n.Target, true); err != nil {
+	if err := validateField("target", n.Target, true); err != nil {
 		return err
 	}
 	for name, value := range map[string]string{"position": n.Position, "text": n.Text, "by": n.By} {
-		if err := oneLine(name, value, false); err != nil {
+		if err := validateField(name, value, false); err != nil {
 			return err
 		}
 	}
 	switch {
 	case n.Segment == "" && n.Kind == Saved:
-		return fmt.Errorf("%s names no segment", n.Kind)
+		return fmt.Errorf("a %s note requires a segment", n.Kind)
 	case n.Segment == "" && n.Position == "":
-		return errors.New("it names neither a segment nor a position")
+		return errors.New("a segment or a position is required")
 	}
-	return pieceName(n.Library, n.Segment)
+	return validateSegmentName(n.Library, n.Segment)
 }
 
-// EndNote has a note count no more: a backup of the data that is not kept any
-// longer needs no log. ErrNoNote when the target has none of this ID, or it has
-// ended before. The note and its end stay in the trail.
+// EndNote ends a note, for example when a backup expires and no longer needs the log. It
+// returns ErrNoNote if the target has no such active note. The note remains in the audit
+// log.
 func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text string) error {
-	doing := fmt.Sprintf("ending note %d of %s", id, target)
+	op := fmt.Sprintf("ending note %d of %s", id, target)
 	text = strings.TrimSpace(text)
 	for name, value := range map[string]string{"by": by, "text": text} {
-		if err := oneLine(name, value, false); err != nil {
-			return fmt.Errorf("%s: %w", doing, err)
+		if err := validateField(name, value, false); err != nil {
+			return fmt.Errorf("%s: %w", op, err)
 		}
 	}
-	err := l.change(ctx, doing, func(c *change) error {
-		found, err := rows(c.ctx, c.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND target = ? AND "+noteCounts, id, target)
+	err := l.update(ctx, op, func(w *writeTx) error {
+		found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM trail WHERE seq = ? AND target = ? AND "+activeNoteSQL, id, target)
 		switch {
 		case err != nil:
 			return err
 		case len(found) == 0:
 			return ErrNoNote
 		}
-		return c.lift(target, id, liftBody{By: by, Text: text})
+		return w.lift(target, id, liftBody{By: by, Text: text})
 	})
 	if err != nil {
 		return err
 	}
-	return l.seal(ctx)
+	return l.updateHead(ctx)
 }
 
-// noteCounts is true for a row of the trail that is a note which has not ended.
-const noteCounts = "kind = '" + kindNote + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
+// activeNoteSQL selects the audit log rows of notes that have not ended.
+const activeNoteSQL = "kind = '" + kindNote + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
 
-// Notes gives the notes of a target that count, oldest first.
+// Notes returns the target's active notes, oldest first.
 func (l *Ledger) Notes(ctx context.Context, target string) ([]Note, error) {
-	return l.notes(ctx, target, noteCounts)
+	return l.notes(ctx, target, activeNoteSQL)
 }
 
-// AllNotes gives all notes of a target, oldest first: those that have ended say
-// when.
+// AllNotes returns the target's active and ended notes, oldest first.
 func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 	notes, err := l.notes(ctx, target, "kind = '"+kindNote+"'")
 	if err != nil {
 		return nil, err
 	}
-	lifted, err := rows(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND kind = '"+kindLift+"'", target)
+	lifted, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND kind = '"+kindLift+"'", target)
 	if err != nil {
-		return nil, fmt.Errorf("reading which notes of %s have ended: %w", target, err)
+		return nil, fmt.Errorf("reading the ended notes of %s: %w", target, err)
 	}
 	ends := make(map[int64]NoteEnd, len(lifted))
 	for _, r := range lifted {
 		var body liftBody
 		if err := json.Unmarshal(r.Body, &body); err != nil {
-			return nil, fmt.Errorf("reading which notes of %s have ended: row %d of the trail: %w", target, r.Seq, err)
+			return nil, fmt.Errorf("reading the ended notes of %s: audit log row %d: %w", target, r.Seq, err)
 		}
-		ends[r.About] = NoteEnd{r.when(), body.By, body.Text}
+		ends[r.About] = NoteEnd{r.timestamp(), body.By, body.Text}
 	}
 	for i := range notes {
 		notes[i].Ended = ends[notes[i].ID]
@@ -158,7 +159,7 @@ func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 }
 
 func (l *Ledger) notes(ctx context.Context, target, condition string) ([]Note, error) {
-	notes, err := entries(ctx, l.db, target, condition, func(n *Note, r row) { n.ID, n.Target = r.Seq, r.Target })
+	notes, err := readEntries(ctx, l.db, target, condition, func(n *Note, r row) { n.ID, n.Target = r.Seq, r.Target })
 	if err != nil {
 		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// outcomeBody is what became of some intents, as it stands in the trail.
+// outcomeBody is the body of an outcome row.
 type outcomeBody struct {
-	Epoch    int64     `json:"epoch"` // of the lease under which it was seen
+	Epoch    int64     `json:"epoch"` // of the lease that recorded the outcomes
 	Outcomes []outcome `json:"outcomes"`
 }
 
@@ -25,9 +25,9 @@ type outcome struct {
 	Evidence string        `json:"evidence,omitempty"`
 }
 
-// settled tells whether nothing is left to be found out. A retry is known not
-// to have been done; pending and unknown stay open.
-func settled(state plugins.State) bool {
+// isFinal reports whether state closes an intent. Retry does, because the action is known
+// not to have been performed.
+func isFinal(state plugins.State) bool {
 	switch state {
 	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry:
 		return true
@@ -41,23 +41,22 @@ func checkState(o outcome) error {
 	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry, plugins.Pending, plugins.Unknown:
 		return nil
 	default:
-		return fmt.Errorf("%q of action %s is no outcome", o.State, o.Action)
+		return fmt.Errorf("%q is not a valid outcome for action %s", o.State, o.Action)
 	}
 }
 
-// Seen records what became of actions that this lease intended. Those that
-// are done, failed, skipped or to be sent again are no longer open; those that
-// are pending or unknown still are. It takes all or none: an action that is
-// not open is ErrNotIntended.
+// RecordOutcomes atomically records the results of actions intended under this lease.
+// Pending and unknown results leave an intent open; all others close it. It returns
+// ErrNoIntent if an action has no open intent.
 //
-// A lease that was taken over gives ErrLeaseLost, since its successor has
-// looked for itself. One that has merely run out is heard: what it saw is true.
-func (l *Ledger) Seen(ctx context.Context, s *Lease, results []plugins.Result) error {
+// An expired lease may still record its results, since they are true. A lease that was
+// taken over gets ErrLeaseLost, because its successor reconciles the intents.
+func (l *Ledger) Seen /*rename:Seen:RecordOutcomes*/ (ctx context.Context, lease *Lease, results []plugins.Result) error {
 	if len(results) == 0 {
 		return nil
 	}
-	return l.settle(ctx, s, len(results), func(c *change) ([]outcome, error) {
-		ids, err := c.openOf(s, results)
+	return l.writeOutcomes(ctx, lease, len(results), func(w *writeTx) ([]outcome, error) {
+		ids, err := w.openIntentIDs(lease, results)
 		if err != nil {
 			return nil, err
 		}
@@ -65,18 +64,17 @@ func (l *Ledger) Seen(ctx context.Context, s *Lease, results []plugins.Result) e
 		for i, r := range results {
 			id, ok := ids[r.Action]
 			if !ok {
-				return nil, fmt.Errorf("action %s: %w", r.Action, ErrNotIntended)
+				return nil, fmt.Errorf("action %s: %w", r.Action, ErrNoIntent)
 			}
-			delete(ids, r.Action) // one that stands twice is not open the second time
+			delete(ids, r.Action) // rejects a duplicate result
 			outcomes[i] = outcome{id, r.Action, r.State, r.Evidence}
 		}
 		return outcomes, nil
 	})
 }
 
-// openOf gives the intents of the lease that are open, of those that the
-// results name, by action.
-func (c *change) openOf(s *Lease, results []plugins.Result) (map[string]int64, error) {
+// openIntentIDs maps the actions in results to the IDs of the lease's open intents.
+func (w *writeTx) openIntentIDs(lease *Lease, results []plugins.Result) (map[string]int64, error) {
 	names := make([]string, len(results))
 	for i, r := range results {
 		names[i] = r.Action
@@ -85,72 +83,70 @@ func (c *change) openOf(s *Lease, results []plugins.Result) (map[string]int64, e
 	if err != nil {
 		return nil, err
 	}
-	found, err := c.tx.QueryContext(c.ctx, `SELECT action, id FROM open_intent
+	rows, err := w.tx.QueryContext(w.ctx, `SELECT action, id FROM open_intent
 		WHERE target = ? AND task = ? AND epoch = ? AND action IN (SELECT value FROM json_each(?))`,
-		s.firing.Target, s.firing.Task, s.epoch, string(list))
+		lease.run.Target, lease.run.Task, lease.epoch, string(list))
 	if err != nil {
 		return nil, err
 	}
-	defer found.Close()
+	defer rows.Close()
 	ids := make(map[string]int64, len(results))
-	for found.Next() {
+	for rows.Next() {
 		var action string
 		var id int64
-		if err := found.Scan(&action, &id); err != nil {
+		if err := rows.Scan(&action, &id); err != nil {
 			return nil, err
 		}
 		ids[action] = id
 	}
-	return ids, found.Err()
+	return ids, rows.Err()
 }
 
-// Settlement is what was found out about an intent that an earlier lease left
-// open.
-type Settlement struct {
+// Reconciliation is the observed outcome of an intent that an earlier lease left open.
+type Settlement /*rename:Settlement:Reconciliation*/ struct {
 	Intent   int64 // OpenIntent.ID
 	State    plugins.State
 	Evidence string
 }
 
-// Settle records what was found out about intents of the lease's target that
-// others left open. One whose own lease still stands is left to its holder: an
-// error. It takes all or none.
-func (l *Ledger) Settle(ctx context.Context, s *Lease, found []Settlement) error {
-	if len(found) == 0 {
+// Reconcile atomically records the outcomes of intents that other leases left open on
+// this lease's target. It fails if an intent's own lease is still valid.
+func (l *Ledger) Settle /*rename:Settle:Reconcile*/ (ctx context.Context, lease *Lease, results []Settlement) error {
+	if len(results) == 0 {
 		return nil
 	}
-	return l.settle(ctx, s, len(found), func(c *change) ([]outcome, error) {
-		outcomes := make([]outcome, len(found))
-		for i, one := range found {
-			action, err := c.leftOpen(s, one.Intent)
+	return l.writeOutcomes(ctx, lease, len(results), func(w *writeTx) ([]outcome, error) {
+		outcomes := make([]outcome, len(results))
+		for i, r := range results {
+			action, err := w.reconcilableAction(lease, r.Intent)
 			if err != nil {
-				return nil, fmt.Errorf("intent %d: %w", one.Intent, err)
+				return nil, fmt.Errorf("intent %d: %w", r.Intent, err)
 			}
-			outcomes[i] = outcome{one.Intent, action, one.State, one.Evidence}
+			outcomes[i] = outcome{r.Intent, action, r.State, r.Evidence}
 		}
 		return outcomes, nil
 	})
 }
 
-// leftOpen gives the action of an open intent that the lease may settle.
-func (c *change) leftOpen(s *Lease, id int64) (string, error) {
+// reconcilableAction returns the action ID of an open intent that lease may reconcile.
+func (w *writeTx) reconcilableAction(lease *Lease, id int64) (string, error) {
 	var task, action string
 	var epoch int64
-	err := c.tx.QueryRowContext(c.ctx, "SELECT task, epoch, action FROM open_intent WHERE id = ? AND target = ?", id, s.firing.Target).Scan(&task, &epoch, &action)
+	err := w.tx.QueryRowContext(w.ctx, "SELECT task, epoch, action FROM open_intent WHERE id = ? AND target = ?", id, lease.run.Target).Scan(&task, &epoch, &action)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
-		return "", ErrNotIntended
-	case err != nil || task == s.firing.Task && epoch == s.epoch:
+		return "", ErrNoIntent
+	case err != nil || task == lease.run.Task && epoch == lease.epoch:
 		return action, err
 	}
-	live, err := isLive(c.ctx, c.tx, s.firing.Target, task, epoch, s.ledger.clock())
+	live, err := isLive(w.ctx, w.tx, lease.run.Target, task, epoch, lease.ledger.clock())
 	if err == nil && live {
-		err = fmt.Errorf("it is of %s, whose lease still stands", task)
+		err = fmt.Errorf("it belongs to %s, whose lease is still valid", task)
 	}
 	return action, err
 }
 
-// isLive tells whether the lease of an epoch still stands.
+// isLive reports whether the lease with the given epoch is still valid.
 func isLive(ctx context.Context, q querier, target, task string, epoch int64, now time.Time) (bool, error) {
 	var live bool
 	err := q.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM lease WHERE target = ? AND task = ? AND epoch = ? AND holder <> '' AND until > ?)",
@@ -158,54 +154,54 @@ func isLive(ctx context.Context, q querier, target, task string, epoch int64, no
 	return live, err
 }
 
-// settle records n outcomes, which find gives.
-func (l *Ledger) settle(ctx context.Context, s *Lease, n int, find func(*change) ([]outcome, error)) error {
-	f := s.firing
-	err := l.change(ctx, fmt.Sprintf("recording %d outcomes of %s", n, f), func(c *change) error {
-		if err := s.fence(c.ctx, c.tx, false); err != nil {
+// writeOutcomes records the n outcomes that resolve returns.
+func (l *Ledger) writeOutcomes(ctx context.Context, lease *Lease, n int, resolve func(*writeTx) ([]outcome, error)) error {
+	f := lease.run
+	return l.update(ctx, fmt.Sprintf("recording %d outcomes of %s", n, f), func(w *writeTx) error {
+		if err := lease.fence(w.ctx, w.tx, false); err != nil {
 			return err
 		}
-		outcomes, err := find(c)
+		outcomes, err := resolve(w)
 		if err != nil {
 			return err
 		}
-		if err := c.mark(outcomes); err != nil {
+		if err := w.indexOutcomes(outcomes); err != nil {
 			return err
 		}
-		_, err = c.noteValue(row{Kind: kindOutcome, Target: f.Target, Task: f.Task, Run: f.Run}, outcomeBody{s.epoch, outcomes})
+		_, err = w.appendJSON(row{Kind: kindOutcome, Target: f.Target, Task: f.Task, Run: f.Run}, outcomeBody{lease.epoch, outcomes})
 		return err
 	})
-	return err
 }
 
-// mark closes open intents, or notes that they were looked at.
-func (c *change) mark(outcomes []outcome) error {
-	over := []int64{}
+// indexOutcomes closes the intents with a final outcome and updates the state of the
+// others.
+func (w *writeTx) indexOutcomes(outcomes []outcome) error {
+	closed := []int64{}
 	for _, o := range outcomes {
 		if err := checkState(o); err != nil {
 			return err
 		}
-		if settled(o.State) {
-			over = append(over, o.Intent)
+		if isFinal(o.State) {
+			closed = append(closed, o.Intent)
 			continue
 		}
-		if _, err := c.exec("UPDATE open_intent SET state = ? WHERE id = ?", string(o.State), o.Intent); err != nil {
+		if _, err := w.exec("UPDATE open_intent SET state = ? WHERE id = ?", string(o.State), o.Intent); err != nil {
 			return err
 		}
 	}
-	list, err := json.Marshal(over)
+	list, err := json.Marshal(closed)
 	if err != nil {
 		return err
 	}
-	_, err = c.exec("DELETE FROM open_intent WHERE id IN (SELECT value FROM json_each(?))", string(list))
+	_, err = w.exec("DELETE FROM open_intent WHERE id IN (SELECT value FROM json_each(?))", string(list))
 	return err
 }
 
 // ArchiveEvidence returns the evidence of a successful archive action. Existing
 // ledgers contain this text and [Ledger.ArchivedTargets] searches for its
 // prefix, so the prefix must not change.
-func ArchiveEvidence(c recovery.Copy) string {
-	return fmt.Sprintf("%s%d bytes, SHA-256 %s", archivePrefix(c.Store), c.Bytes, c.SHA256)
+func ArchiveEvidence(cp recovery.Copy) string {
+	return fmt.Sprintf("%s%d bytes, SHA-256 %s", archivePrefix(cp.Store), cp.Bytes, cp.SHA256)
 }
 
 func archivePrefix(store string) string { return "in store " + store + ", " }
@@ -218,8 +214,8 @@ func (l *Ledger) ArchivedTargets(ctx context.Context, store, target string) ([]s
 	if target != "" {
 		query, args = query+" AND target = ? LIMIT 1", append(args, target)
 	}
-	return rows(ctx, l.db, func(found *sql.Rows) (name string, err error) {
-		err = found.Scan(&name)
+	return queryAll(ctx, l.db, func(rows *sql.Rows) (name string, err error) {
+		err = rows.Scan(&name)
 		return name, err
 	}, query, args...)
 }

@@ -2,6 +2,8 @@ package ledger
 
 import (
 	"cmp"
+	"context"
+	"database/sql"
 	"strconv"
 	"time"
 
@@ -9,20 +11,19 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// A run on z/OS measures: how full a shared message data set is, and how many
-// extents it has. The forecasts of later runs need that, so the facts of a
-// record's objects that are listed here are kept: all of the last two days, and
-// of each day before that one: 63 structures of 32 members are 2016 data sets, and
-// nobody forecasts by minutes of a month ago. It is the one nearest to noon UTC:
-// samples at the same hour show growth without the wave of the day, where the
-// largest of each day would lie above what is forecast (core/forecast,
-// TestCoverage). Of what is only looked at for its worst it is the smallest.
-var measures = map[measured]series{
+// sampledMetrics lists the z/OS object attributes that are kept as time series for
+// forecasts.
+//
+// Every sample is kept for two days, and then one per day, because 63 structures with 32
+// members have 2016 data sets. The daily sample is the one nearest to noon UTC. A fixed
+// hour shows growth without the daily cycle, whereas daily maxima would bias the forecast
+// upwards (see TestCoverage in core/forecast).
+var sampledMetrics = map[metricKey]series{
 	{"data-set", "used_blocks"}:   {kind: "smds-used"},
 	{"data-set", "data_blocks"}:   {kind: "smds-total"},
 	{"data-set", "hi_a_rba"}:      {kind: "smds-allocated"},
 	{"data-set", "extents"}:       {kind: "smds-extents"},
-	{"data-set", "lowest_free"}:   {kind: "smds-lowest-free", low: true}, // below zero, so many waited (case 47)
+	{"data-set", "lowest_free"}:   {kind: "smds-lowest-free", keepMin: true}, // if negative, the number of tasks that waited for a buffer
 	{"structure", "size_used"}:    {kind: "structure-used"},
 	{"structure", "entries_used"}: {kind: "structure-entries"},
 	{"structure", "backup_size"}:  {kind: "backup-size"},
@@ -30,33 +31,32 @@ var measures = map[measured]series{
 	{"member", "archives"}:        {kind: "archives"},
 }
 
-// series is a kind of samples. Where low is set the smallest of a day is kept, not
-// the one nearest to noon.
+// series is a kind of sample. If keepMin is set, the daily sample is the day's minimum.
 type series struct {
-	kind string
-	low  bool
+	kind    string
+	keepMin bool
 }
 
-// measured is a fact of a kind of objects.
-type measured struct{ kind, fact string }
+// metricKey is an object kind and one of its attributes.
+type metricKey struct{ kind, attribute string }
 
-// sampledSince is the first version of the schema that keeps samples.
-const sampledSince = 2
+// samplesSchemaVersion is the first schema version with sample tables.
+const samplesSchemaVersion = 2
 
 const (
-	keptWhole = 48 * time.Hour       // for which every sample is kept
-	keptDays  = 400 * 24 * time.Hour // for which one of a day is
+	sampleRetention      = 48 * time.Hour
+	dailySampleRetention = 400 * 24 * time.Hour
 )
 
-// sample is one measurement as HISTORY gives it: library is the structure,
-// segment the owner of its data set, or the member.
+// sample is one measurement, in the columns of a HISTORY response: library is the
+// structure, and segment is the data set's owner or the member.
 type sample struct {
 	series
 	library, segment string
 	value            int64
 }
 
-// samplesOf gives what a target's record measured, each series once.
+// samplesOf extracts at most one sample per series from a target's record.
 func samplesOf(t record.Target) []sample {
 	if t.Platform != string(mq.ZOS) {
 		return nil
@@ -64,13 +64,13 @@ func samplesOf(t record.Target) []sample {
 	var list []sample
 	seen := map[sample]bool{}
 	for _, o := range t.Objects {
-		for fact, text := range o.Facts {
-			of, ok := measures[measured{o.Kind, fact}]
+		for attribute, text := range o.Facts {
+			metric, ok := sampledMetrics[metricKey{o.Kind, attribute}]
 			value, err := strconv.ParseInt(text, 10, 64)
 			if !ok || err != nil {
 				continue
 			}
-			s := sample{series: of, library: cmp.Or(o.Facts["structure"], o.Name), segment: o.Owner}
+			s := sample{series: metric, library: cmp.Or(o.Facts["structure"], o.Name), segment: o.Owner}
 			if o.Kind == "member" {
 				s.library, s.segment = "", o.Name
 			}
@@ -84,21 +84,21 @@ func samplesOf(t record.Target) []sample {
 	return list
 }
 
-// measure keeps what a record measured, and thins what was kept before.
-func (c *change) measure(record record.Record) error {
-	done := map[string]bool{}
-	for _, t := range record.Targets {
-		at := observed(t)
+// recordSamples stores the samples in a record and deletes expired ones.
+func (w *writeTx) recordSamples(rec record.Record) error {
+	expired := map[string]bool{}
+	for _, t := range rec.Targets {
+		at := observedNanos(t)
 		list := samplesOf(t)
 		if at == 0 || len(list) == 0 {
 			continue
 		}
-		if err := c.keepSamples(t.Name, at, list); err != nil {
+		if err := w.insertSamples(t.Name, at, list); err != nil {
 			return err
 		}
-		if !done[t.Name] {
-			done[t.Name] = true
-			if err := c.thin(t.Name, at); err != nil {
+		if !expired[t.Name] {
+			expired[t.Name] = true
+			if err := w.expireSamples(t.Name, at); err != nil {
 				return err
 			}
 		}
@@ -106,37 +106,107 @@ func (c *change) measure(record record.Record) error {
 	return nil
 }
 
-func (c *change) keepSamples(target string, at int64, list []sample) error {
-	whole, err := c.tx.PrepareContext(c.ctx, "INSERT OR REPLACE INTO sample (target, kind, library, segment, at, value) VALUES (?, ?, ?, ?, ?, ?)")
+func (w *writeTx) insertSamples(target string, at int64, list []sample) error {
+	insert, err := w.tx.PrepareContext(w.ctx, "INSERT OR REPLACE INTO sample (target, kind, library, segment, at, value) VALUES (?, ?, ?, ?, ?, ?)")
 	if err != nil {
 		return err
 	}
-	defer whole.Close()
-	day, err := c.tx.PrepareContext(c.ctx, `INSERT INTO sample_day (target, kind, library, segment, day, at, value) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)
+	defer insert.Close()
+	upsertDaily, err := w.tx.PrepareContext(w.ctx, `INSERT INTO sample_day (target, kind, library, segment, day, at, value) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)
 		ON CONFLICT DO UPDATE SET at = excluded.at, value = excluded.value
 		WHERE CASE WHEN ?8 THEN excluded.value < value ELSE excluded.at = at OR abs(excluded.at - ?9) < abs(at - ?9) END`)
 	if err != nil {
 		return err
 	}
-	defer day.Close()
-	const length = int64(24 * time.Hour)
-	noon := at/length*length + length/2
+	defer upsertDaily.Close()
+	const day = int64(24 * time.Hour)
+	noon := at/day*day + day/2
 	for _, s := range list {
-		if _, err := whole.ExecContext(c.ctx, target, s.kind, s.library, s.segment, at, s.value); err != nil {
+		if _, err := insert.ExecContext(w.ctx, target, s.kind, s.library, s.segment, at, s.value); err != nil {
 			return err
 		}
-		if _, err := day.ExecContext(c.ctx, target, s.kind, s.library, s.segment, at/length, at, s.value, s.low, noon); err != nil {
+		if _, err := upsertDaily.ExecContext(w.ctx, target, s.kind, s.library, s.segment, at/day, at, s.value, s.keepMin, noon); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// thin lets go what is older than is kept, as seen from the newest observation.
-func (c *change) thin(target string, at int64) error {
-	if _, err := c.exec("DELETE FROM sample WHERE target = ? AND at < ?", target, at-int64(keptWhole)); err != nil {
+// expireSamples deletes samples that are past their retention at the observation time.
+func (w *writeTx) expireSamples(target string, at int64) error {
+	if _, err := w.exec("DELETE FROM sample WHERE target = ? AND at < ?", target, at-int64(sampleRetention)); err != nil {
 		return err
 	}
-	_, err := c.exec("DELETE FROM sample_day WHERE target = ? AND at < ?", target, at-int64(keptDays))
+	_, err := w.exec("DELETE FROM sample_day WHERE target = ? AND at < ?", target, at-int64(dailySampleRetention))
 	return err
+}
+
+// In sample queries, ?1 is the target and ?2 is the kind.
+var (
+	allSamplesQuery  = listQuery("target = ?1")
+	selectionQueries = map[mq.Pick]string{
+		mq.PickAll:     listQuery("target = ?1 AND kind = ?2"),
+		mq.PickOf:      listQuery("target = ?1 AND kind = ?2 AND library = ?3 AND segment = ?4"),
+		mq.PickLargest: perSeriesQuery("at, kind, library, segment, max(value) AS value", "target = ?1 AND kind = ?2"),
+		mq.PickBefore:  perSeriesQuery("max(at) AS at, kind, library, segment, value", "target = ?1 AND kind = ?2 AND at < ?3"),
+	}
+)
+
+// listQuery returns a query for the samples that match where, oldest first. It omits
+// daily samples that are also still in the sample table.
+func listQuery(where string) string {
+	return `SELECT at, kind, library, segment, value FROM sample WHERE ` + where + `
+		UNION ALL SELECT at, kind, library, segment, value FROM sample_day d WHERE ` + where + `
+		AND NOT EXISTS (SELECT 1 FROM sample WHERE (target, kind, library, segment, at) = (d.target, d.kind, d.library, d.segment, d.at))
+		ORDER BY at, kind, library, segment`
+}
+
+// perSeriesQuery returns a query for one sample per series. With max(), SQLite takes the
+// other columns from the same row ("Bare columns in an aggregate query"). Each table is
+// aggregated separately in key order, so that only the results need sorting.
+func perSeriesQuery(columns, where string) string {
+	aggregate := func(from string) string { return "SELECT " + columns + " FROM " + from + " GROUP BY library, segment" }
+	return aggregate("(" + aggregate("sample WHERE "+where) + " UNION ALL " + aggregate("sample_day WHERE "+where) + ")")
+}
+
+// selectedLines returns the samples of each selection in turn, skipping duplicate
+// selections.
+func (l *Ledger) selectedLines(ctx context.Context, target string, selections []mq.Selection) ([][]string, error) {
+	var lines [][]string
+	seen := map[string]bool{}
+	for _, s := range selections {
+		if seen[s.String()] {
+			continue
+		}
+		seen[s.String()] = true
+		args := []any{target, s.Kind}
+		switch s.Pick {
+		case mq.PickOf:
+			args = append(args, s.Library, s.Segment)
+		case mq.PickBefore:
+			args = append(args, s.Before.Sub(time.Unix(0, 0)).Nanoseconds()) // Sub saturates instead of overflowing
+		case mq.PickAll, mq.PickLargest:
+		}
+		more, err := l.sampleLines(ctx, selectionQueries[s.Pick], args...)
+		if err != nil {
+			return nil, err
+		}
+		lines = append(lines, more...)
+	}
+	return lines, nil
+}
+
+// sampleLines runs a sample query and formats the result as HISTORY rows.
+func (l *Ledger) sampleLines(ctx context.Context, query string, args ...any) ([][]string, error) {
+	if l.readOnly && l.version < samplesSchemaVersion {
+		return nil, nil
+	}
+	scan := func(rows *sql.Rows) ([]string, error) {
+		var at, value int64
+		line := make([]string, len(historyColumns))
+		err := rows.Scan(&at, &line[1], &line[2], &line[3], &value)
+		line[0], line[4] = formatTime(fromNanos(at)), strconv.FormatInt(value, 10)
+		return line, err
+	}
+	return queryAll(ctx, l.db, scan, query, args...)
 }

@@ -6,13 +6,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// measuredRecord is a run on a group that saw how full a data set was.
-func measuredRecord(id string, at time.Time, used int) record.Record {
+// smdsRecord returns a run on a queue-sharing group that measured SMDS usage.
+func smdsRecord(id string, at time.Time, used int) record.Record {
 	r := testRecord(id, at)
 	r.Targets = r.Targets[:1]
 	t := &r.Targets[0]
@@ -26,30 +28,29 @@ func measuredRecord(id string, at time.Time, used int) record.Record {
 	return r
 }
 
-func historyOf(t *testing.T, l *Ledger, target string) []string {
+func historyLines(t *testing.T, l *Ledger, target string) []string {
 	t.Helper()
-	answer, err := l.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuestion})
+	response, err := l.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuestion})
 	must(t, err)
-	lines := strings.Split(strings.TrimSpace(string(answer.Body)), "\n")
+	lines := strings.Split(strings.TrimSpace(string(response.Body)), "\n")
 	return lines[1:]
 }
 
-// All that was measured in the last two days is kept, of each day before that
-// what was in use nearest to noon.
-func TestSamples(t *testing.T) {
-	l := openAt(t, folder(t), Options{})
+// All samples of the last two days are kept, and one for each earlier day.
+func TestSampleRetention(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
 	begin := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 	for hour := range 10 * 24 {
 		at := begin.Add(time.Duration(hour) * time.Hour)
-		newRecord(t, l, measuredRecord(fmt.Sprint("run-", hour), at, 1000+hour%24))
+		addRun(t, l, smdsRecord(fmt.Sprint("run-", hour), at, 1000+hour%24))
 	}
 	var used []string
-	for _, line := range historyOf(t, l, "QSG1") {
+	for _, line := range historyLines(t, l, "QSG1") {
 		if strings.Contains(line, ",smds-used,") {
 			used = append(used, line)
 		}
 	}
-	if len(used) != 8+49 { // the last 48 hours have 49 ends
+	if len(used) != 8+49 { // 48 hours, including both ends
 		t.Errorf("%d samples: %v", len(used), used[:min(9, len(used))])
 	}
 	if used[0] != "2026-05-01T12:00:00Z,smds-used,APPSTR1,QMA1,1012" {
@@ -60,18 +61,18 @@ func TestSamples(t *testing.T) {
 	}
 }
 
-// Of each day before the last two one is kept, with its time: what was in use nearest
-// to noon, however much it was at another hour, and the fewest buffers that were free.
-func TestOneOfADay(t *testing.T) {
-	l := openAt(t, folder(t), Options{})
+// The daily sample is the one nearest to noon for usage, and the minimum for free
+// buffers.
+func TestDailySample(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
 	begin := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 	used, free := []int{500, 900, 100, 300}, []string{"45", "-12", "3", "0"}
 	for hour := range 5 * 24 {
-		r := measuredRecord(fmt.Sprint("run-", hour), begin.Add(time.Duration(hour)*time.Hour+50*time.Minute), used[hour%4])
+		r := smdsRecord(fmt.Sprint("run-", hour), begin.Add(time.Duration(hour)*time.Hour+50*time.Minute), used[hour%4])
 		r.Targets[0].Objects[0].Facts["lowest_free"] = free[hour%4]
-		newRecord(t, l, r)
+		addRun(t, l, r)
 	}
-	got := strings.Join(historyOf(t, l, "QSG1"), "\n")
+	got := strings.Join(historyLines(t, l, "QSG1"), "\n")
 	for _, want := range []string{
 		"2026-05-01T01:50:00Z,smds-lowest-free,APPSTR1,QMA1,-12", "2026-05-01T11:50:00Z,smds-used,APPSTR1,QMA1,300",
 		"2026-05-02T01:50:00Z,smds-lowest-free,APPSTR1,QMA1,-12",
@@ -81,42 +82,41 @@ func TestOneOfADay(t *testing.T) {
 		}
 	}
 	for _, kind := range []string{"smds-used", "smds-lowest-free"} {
-		if n := strings.Count(got, ","+kind+","); n != 3+49 { // the last 48 hours have 49 ends
-			t.Errorf("%d of %s, want one of each of three days and the last two whole", n, kind)
+		if n := strings.Count(got, ","+kind+","); n != 3+49 { // 48 hours, including both ends
+			t.Errorf("%d samples of %s, want 3 daily and 49 hourly", n, kind)
 		}
 	}
 }
 
-func TestSamplesAreWhatIsMeasured(t *testing.T) {
-	l := openAt(t, folder(t), Options{})
+func TestSampledMetrics(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
-	newRecord(t, l, measuredRecord("1", at, 12))
+	addRun(t, l, smdsRecord("1", at, 12))
 	want := `2026-05-28T02:00:00Z,log-switches,,QMA1,7
 2026-05-28T02:00:00Z,smds-extents,APPSTR1,QMA1,3
 2026-05-28T02:00:00Z,smds-used,APPSTR1,QMA1,12
 2026-05-28T02:00:00Z,structure-used,APPSTR1,,43`
-	if got := strings.Join(historyOf(t, l, "QSG1"), "\n"); got != want {
+	if got := strings.Join(historyLines(t, l, "QSG1"), "\n"); got != want {
 		t.Errorf("got\n%s", got)
 	}
 	for name, change := range map[string]func(*record.Target){
-		"nobody says when":   func(t *record.Target) { t.Observed = "" },
-		"it was not planned": func(t *record.Target) { t.Error = "killed" },
-		"another platform":   func(t *record.Target) { t.Platform = "ibmi" },
+		"no observation time": func(t *record.Target) { t.Observed = "" },
+		"task failed":         func(t *record.Target) { t.Error = "killed" },
+		"another platform":    func(t *record.Target) { t.Platform = "ibmi" },
 	} {
-		r := measuredRecord(name, at.Add(time.Hour), 99)
+		r := smdsRecord(name, at.Add(time.Hour), 99)
 		change(&r.Targets[0])
-		newRecord(t, l, r)
+		addRun(t, l, r)
 	}
-	if got := strings.Join(historyOf(t, l, "QSG1"), "\n"); got != want {
-		t.Errorf("then\n%s", got)
+	if got := strings.Join(historyLines(t, l, "QSG1"), "\n"); got != want {
+		t.Errorf("after records without samples:\n%s", got)
 	}
 }
 
-// A ledger from before there were samples can be looked at as it is; it keeps
-// none until it is opened to be written.
-func TestOlderLedgerIsReadAsItIs(t *testing.T) {
-	dir := folder(t)
-	l := openAt(t, dir, Options{})
+// A version 1 ledger has no sample tables, and can be read without migration.
+func TestReadOnlyOlderSchema(t *testing.T) {
+	dir := stateDir(t)
+	l := mustOpen(t, dir, Options{})
 	if _, err := l.db.ExecContext(t.Context(), "DROP TABLE sample; DROP TABLE sample_day; PRAGMA user_version = 1"); err != nil {
 		t.Fatal(err)
 	}
@@ -125,8 +125,86 @@ func TestOlderLedgerIsReadAsItIs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer old.Close()
-	answer, err := old.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: observe.SegmentsQuestion})
-	if err != nil || len(answer.Body) == 0 {
-		t.Errorf("%q, %v", answer.Body, err)
+	response, err := old.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: observe.SegmentsQuestion})
+	if err != nil || len(response.Body) == 0 {
+		t.Errorf("%q, %v", response.Body, err)
+	}
+}
+
+// Selections cover both daily and recent samples.
+func TestSelections(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	for day, used := range []int{10, 90, 30, 40, 50, 20} {
+		r := smdsRecord(fmt.Sprint("run-", day), time.Date(2026, 5, 1+day, 2, 0, 0, 0, time.UTC), used)
+		r.Targets[0].Objects[3].Facts["used_blocks"] = fmt.Sprint(day)
+		addRun(t, l, r)
+	}
+	other := smdsRecord("other", time.Date(2026, 5, 3, 1, 0, 0, 0, time.UTC), 999)
+	other.Targets[0].Name = "QSG2"
+	addRun(t, l, other)
+	for text, want := range map[string][]string{
+		"smds-used:largest":                     {"02 QMA1 90", "06 QMA2 5"},
+		"smds-used:largest SMDS-USED:LARGEST":   {"02 QMA1 90", "06 QMA2 5"},
+		"smds-used:before:2026-05-06T02:00:00Z": {"05 QMA1 50", "05 QMA2 4"},
+		"smds-used:before:2026-05-03T02:00:00Z": {"02 QMA1 90", "02 QMA2 1"},
+		"smds-used:before:9999-01-01T00:00:00Z": {"06 QMA1 20", "06 QMA2 5"},
+		"smds-used:before:0001-01-01T00:00:00Z": nil,
+		"smds-used:of:APPSTR1/QMA1":             {"01 QMA1 10", "02 QMA1 90", "03 QMA1 30", "04 QMA1 40", "05 QMA1 50", "06 QMA1 20"},
+		"structure-used:all":                    {"01  43", "02  43", "03  43", "04  43", "05  43", "06  43"},
+		"smds-used:of:APPSTR2/QMA1 x:largest":   nil,
+	} {
+		response, err := l.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: "samples " + text})
+		must(t, err)
+		table, err := mq.ReadTable(response.Body)
+		must(t, err)
+		var got []string
+		for _, row := range table.Rows() {
+			got = append(got, row.Text("AT")[8:10]+" "+row.Text("SEGMENT")+" "+row.Text("POSITION"))
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s: %s", text, diff)
+		}
+	}
+}
+
+// Replaying an old transcript hides no later samples, and a repeated measurement replaces
+// the earlier one.
+func TestRepeatedOldObservation(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	first := time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
+	for day := range 6 {
+		addRun(t, l, smdsRecord(fmt.Sprint("run-", day), first.AddDate(0, 0, day), 111))
+	}
+	want := strings.Replace(strings.Join(historyLines(t, l, "QSG1"), "\n"), ",111", ",222", 1)
+	addRun(t, l, smdsRecord("again", first, 222))
+	if diff := cmp.Diff(want, strings.Join(historyLines(t, l, "QSG1"), "\n")); diff != "" {
+		t.Error(diff)
+	}
+	addRun(t, l, smdsRecord("next", first.AddDate(0, 0, 6), 111))
+	if got := strings.Join(historyLines(t, l, "QSG1"), "\n"); !strings.HasPrefix(got, want) {
+		t.Errorf("after only the daily sample remains:\n%s", got)
+	}
+}
+
+// A repeated measurement does not overwrite the daily minimum.
+func TestDailyMinimumIsKept(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	first := time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
+	for i, step := range []struct {
+		days       int
+		free, want string
+	}{{0, "-9", "-9"}, {0, "45", "45"}, {5, "50", "-9 50"}} {
+		r := smdsRecord(fmt.Sprint("run-", i), first.AddDate(0, 0, step.days), 1)
+		r.Targets[0].Objects[0].Facts["lowest_free"] = step.free
+		addRun(t, l, r)
+		var got []string
+		for _, line := range historyLines(t, l, "QSG1") {
+			if _, value, ok := strings.Cut(line, "smds-lowest-free,APPSTR1,QMA1,"); ok {
+				got = append(got, value)
+			}
+		}
+		if strings.Join(got, " ") != step.want {
+			t.Errorf("after run %d: %v, want %s", i, got, step.want)
+		}
 	}
 }

@@ -5,41 +5,43 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+	"github.com/mqhk/mqhk/plugins"
 )
 
-// Broken says that the ledger is not as mqhk wrote it.
-type Broken struct {
-	Row  int64 // first row of the trail that does not fit; 0: it is not about one
-	What string
+// IntegrityError reports that the ledger is not as mqhk wrote it.
+type Broken /*rename:Broken:IntegrityError*/ struct {
+	Row    int64 // first inconsistent audit log row, or 0
+	Detail string
 }
 
 func (e *Broken) Error() string {
 	if e.Row == 0 {
-		return "the ledger was changed from outside: " + e.What
+		return "the ledger was modified outside mqhk: " + e.Detail
 	}
-	return fmt.Sprintf("the ledger was changed from outside: row %d of its trail: %s", e.Row, e.What)
+	return fmt.Sprintf("the ledger was modified outside mqhk: audit log row %d: %s", e.Row, e.Detail)
 }
 
-// Verify reads the whole trail and names, as Broken, the first row that does
-// not fit, or what else is not as mqhk wrote it: an end that is missing, runs
-// or open intents that are listed otherwise than the trail has them. It gives
-// the head of the trail as it is.
+// Verify checks the hash chain, the head file and the index tables, and returns the
+// current head. It returns an *IntegrityError for the first inconsistency.
 //
-// Each row carries the SHA-256 of itself with that of the row before, and the
-// newest is noted in a file of its own after each run, hold, note and kept
-// plan. So a row that was changed, put in or taken out shows, and so do newest
-// rows that were taken away, but for those after the last such note.
+// Each row's hash covers the previous row's, and the latest is written to the head file
+// after each run, hold, note and saved plan. Verify therefore detects modified, inserted
+// and deleted rows, except the truncation of rows added since the head was last written.
 //
-// It is no signature. Who may write both the ledger and its head can make the
-// whole trail anew, or throw all of it away, and it will fit. Against that
-// helps only a head out of reach: Options.Head on a file system that others
-// own, or the head that Verify gives, kept in a ticket or in another system's
-// log. Leases, firings and what runs saw are outside the trail: they say what
-// is so now, and each claim, missed firing and record stands in it.
+// The chain is not a signature. Anyone who can write both the database and the head file
+// can replace or discard the whole log. To detect that, put Options.Head on a file system
+// with a different owner, or keep the returned head in a ticket or another system's log.
+//
+// The tables of leases, scheduled runs and observations hold current state and are not
+// covered. Each claim, missed run and run record is also in the audit log.
 func (l *Ledger) Verify(ctx context.Context) (Head, error) {
 	return l.verify(ctx, verifyOptions{head: true, indexes: true})
 }
@@ -67,21 +69,21 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 		}
 		return Head{}, fmt.Errorf("verifying the ledger in %s: %w", l.dir, err)
 	}
-	noted, ok, headErr := l.head.read()                          // before the trail, which may grow
-	tx, err := l.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}) // one state for all that is read
+	recorded, ok, headErr := l.head.read()                       // read first, because the log may grow
+	tx, err := l.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}) // a consistent snapshot
 	if err != nil {
 		return fail(sqlite.Classify(err), "")
 	}
-	defer undo(tx)
+	defer rollback(tx)
 	if err := checkIntegrity(ctx, tx, options.indexes); err != nil {
 		return fail(err, replaceAdvice)
 	}
-	indexes := newDrawn(&l.decoded)
+	indexes := newIndexBuilder(&l.decoded)
 	visit := func(row) error { return nil }
 	if options.indexes {
 		visit = indexes.add
 	}
-	e, err := walk(ctx, tx, visit)
+	e, err := walkChain(ctx, tx, visit)
 	if err != nil {
 		return fail(err, replaceAdvice)
 	}
@@ -89,7 +91,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	case !options.head:
 		headErr = nil
 	case headErr == nil:
-		headErr = fits(ctx, tx, e, noted, ok)
+		headErr = checkHead(ctx, tx, e, recorded, ok)
 	}
 	if options.indexes {
 		if err := indexes.compare(ctx, tx); err != nil {
@@ -107,37 +109,195 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 func checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) error {
 	corruption, err := sqlite.CheckIntegrity(ctx, tx, allTables)
 	if corruption != "" {
-		return &Broken{What: "the database file is corrupt: " + corruption}
+		return &Broken{Detail: "the database file is corrupt: " + corruption}
 	}
 	return err
 }
 
-// walk verifies the hash chain and calls visit for each row.
-func walk(ctx context.Context, q querier, visit func(row) error) (end, error) {
-	found, err := q.QueryContext(ctx, "SELECT "+rowColumns+" FROM trail ORDER BY seq")
+// walkChain verifies the hash chain and calls visit for each row.
+func walkChain(ctx context.Context, q querier, visit func(row) error) (chainTip, error) {
+	rows, err := q.QueryContext(ctx, "SELECT "+rowColumns+" FROM trail ORDER BY seq")
 	if err != nil {
-		return end{}, sqlite.Classify(err)
+		return chainTip{}, sqlite.Classify(err)
 	}
-	defer found.Close()
-	var e end
-	for found.Next() {
-		r, err := scanRow(found)
+	defer rows.Close()
+	var e chainTip
+	for rows.Next() {
+		r, err := scanRow(rows)
 		if err != nil {
-			return end{}, sqlite.Classify(err)
+			return chainTip{}, sqlite.Classify(err)
 		}
 		switch {
 		case r.Seq != e.Seq+1:
-			return end{}, &Broken{e.Seq + 1, "it is gone"}
+			return chainTip{}, &Broken{e.Seq + 1, "the row is missing"}
 		case !bytes.Equal(r.Sum, r.digest(e.Sum)):
-			return end{}, &Broken{r.Seq, fmt.Sprintf("%s of %s is not what was written", r.Kind, r.At)}
+			return chainTip{}, &Broken{r.Seq, fmt.Sprintf("the %s row of %s does not match its hash", r.Kind, r.At)}
 		}
 		if err := visit(r); err != nil {
-			return end{}, &Broken{r.Seq, err.Error()}
+			return chainTip{}, &Broken{r.Seq, err.Error()}
 		}
-		e = end{r.Seq, r.Sum}
+		e = chainTip{r.Seq, r.Sum}
 	}
-	if e.Seq == 0 && found.Err() == nil {
-		return end{}, &Broken{1, "it is gone"}
+	if e.Seq == 0 && rows.Err() == nil {
+		return chainTip{}, &Broken{1, "the row is missing"}
 	}
-	return e, sqlite.Classify(found.Err())
+	return e, sqlite.Classify(rows.Err())
+}
+
+// indexBuilder rebuilds the index tables in memory from the audit log, for verification.
+type indexBuilder struct {
+	runs    map[string]runRow
+	targets map[string][]targetRow // by run ID, in record order
+	intents map[int64]intentRow    // open intents by ID
+	decoded *sync.Map              // see Ledger.decoded
+}
+
+func newIndexBuilder(decoded *sync.Map) *indexBuilder {
+	return &indexBuilder{map[string]runRow{}, map[string][]targetRow{}, map[int64]intentRow{}, decoded}
+}
+
+// indexRows returns the index rows of the run record in r, whose checksum must
+// have been verified.
+func (b *indexBuilder) indexRows(r row) (runRow, []targetRow, error) {
+	type entry struct {
+		run     runRow
+		targets []targetRow
+	}
+	cached, _ := b.decoded.Load(string(r.Sum))
+	if e, ok := cached.(entry); ok {
+		return e.run, e.targets, nil
+	}
+	rec, err := decodeRecord(r.Body)
+	if err != nil {
+		return runRow{}, nil, err
+	}
+	run, targets, err := indexRecord(rec)
+	if err == nil {
+		b.decoded.Store(string(r.Sum), entry{run, targets})
+	}
+	return run, targets, err
+}
+
+// add applies one audit log row.
+func (b *indexBuilder) add(r row) error {
+	switch r.Kind {
+	case kindBegin, kindFinish:
+		run, targets, err := b.indexRows(r)
+		if err != nil {
+			return err
+		}
+		if r.Kind == kindBegin {
+			run = run.unfinished(r.Seq)
+		} else {
+			run.beginSeq, run.finishSeq = r.About, r.Seq
+		}
+		b.runs[run.id], b.targets[run.id] = run, targets
+	case kindIntent:
+		var body intentBody
+		if err := json.Unmarshal(r.Body, &body); err != nil {
+			return fmt.Errorf("reading an intent: %w", err)
+		}
+		for i, action := range body.Actions {
+			b.intents[intentID(r.Seq, i)] = intentRow{r.Target, r.Task, body.Epoch, action.ID, ""}
+		}
+	case kindOutcome:
+		var body outcomeBody
+		if err := json.Unmarshal(r.Body, &body); err != nil {
+			return fmt.Errorf("reading an outcome: %w", err)
+		}
+		for _, o := range body.Outcomes {
+			b.applyOutcome(o.Intent, o.State)
+		}
+	}
+	return nil
+}
+
+func (b *indexBuilder) applyOutcome(id int64, state plugins.State) {
+	if isFinal(state) {
+		delete(b.intents, id)
+		return
+	}
+	if open, ok := b.intents[id]; ok {
+		open.state = string(state)
+		b.intents[id] = open
+	}
+}
+
+// compare checks the index tables in the database against the rebuilt ones.
+func (b *indexBuilder) compare(ctx context.Context, q querier) error {
+	runs, targets, err := readRunIndex(ctx, q)
+	if err != nil {
+		return err
+	}
+	for id := range union(b.runs, runs) {
+		if b.runs[id] != runs[id] || !slices.Equal(b.targets[id], targets[id]) {
+			return &Broken{Detail: fmt.Sprintf("the index entry of run %s does not match its record", id)}
+		}
+	}
+	intents, err := readIntentIndex(ctx, q)
+	if err != nil {
+		return err
+	}
+	for id := range union(b.intents, intents) {
+		if b.intents[id] != intents[id] {
+			return &Broken{Row: intentSeq(id), Detail: "the index of open intents does not match the recorded outcomes"}
+		}
+	}
+	return nil
+}
+
+func union[K comparable, V any](a, b map[K]V) map[K]V {
+	all := maps.Clone(a)
+	maps.Copy(all, b)
+	return all
+}
+
+func readRunIndex(ctx context.Context, q querier) (map[string]runRow, map[string][]targetRow, error) {
+	runs := map[string]runRow{}
+	targets := map[string][]targetRow{}
+	all, err := queryAll(ctx, q, scanRun, "SELECT "+runColumns+" FROM run r")
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, r := range all {
+		runs[r.id] = r
+	}
+	type keyedRow struct {
+		run string
+		row targetRow
+	}
+	scan := func(rows *sql.Rows) (keyedRow, error) {
+		var o keyedRow
+		err := o.row.scan(rows, &o.run)
+		return o, err
+	}
+	keyed, err := queryAll(ctx, q, scan, "SELECT "+targetColumns+", t.run FROM run_target t ORDER BY t.run, t.place")
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, o := range keyed {
+		targets[o.run] = append(targets[o.run], o.row)
+	}
+	return runs, targets, nil
+}
+
+func readIntentIndex(ctx context.Context, q querier) (map[int64]intentRow, error) {
+	type keyedRow struct {
+		id  int64
+		row intentRow
+	}
+	scan := func(rows *sql.Rows) (keyedRow, error) {
+		var o keyedRow
+		err := rows.Scan(&o.id, &o.row.target, &o.row.task, &o.row.epoch, &o.row.action, &o.row.state)
+		return o, err
+	}
+	keyed, err := queryAll(ctx, q, scan, "SELECT id, target, task, epoch, action, state FROM open_intent")
+	if err != nil {
+		return nil, err
+	}
+	open := make(map[int64]intentRow, len(keyed))
+	for _, o := range keyed {
+		open[o.id] = o.row
+	}
+	return open, nil
 }

@@ -22,63 +22,61 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-var corpusMiB = flag.Int("archive-mib", 256, "BenchmarkArchive: how much is archived, in MiB")
+var corpusMiB = flag.Int("archive-mib", 256, "amount of data that BenchmarkArchive archives, in MiB")
 
 const (
-	corpusFile = 64 << 20
-	rounds     = 5 // of each side, by turns; the medians are reported
+	corpusFileSize = 64 << 20
+	rounds         = 5 // per implementation, interleaved
 )
 
-// BenchmarkArchive archives log-like files in the safe sequence, and has the
-// commands of a shell do the same:
+// BenchmarkArchive compares archiving log-like files with an equivalent shell script:
 //
 //	go test ./agent/store -run xxx -bench Archive -benchtime 1x -archive-mib 2048
 //
-// It reports the medians in seconds, how many times faster the store is
-// (x-faster), how much longer compression alone takes than with zstd -T2 -3
-// (x-zstd), and the highest memory of the process.
+// It reports median times in seconds, the speedup over the script (x-faster), the
+// compression time relative to zstd -T2 -3 (x-zstd), and peak memory.
 func BenchmarkArchive(b *testing.B) {
 	dir := b.TempDir()
-	files := corpus(b, dir, max(1, *corpusMiB<<20/corpusFile))
+	files := writeCorpus(b, dir, max(1, *corpusMiB<<20/corpusFileSize))
 	_, err := exec.LookPath("zstd")
-	shell := err == nil
+	hasZstd := err == nil
 	times := map[string][]time.Duration{}
 	var peak int64
 	for b.Loop() {
 		for range rounds {
-			took(b, times, "store", func() error { return archive(b, filepath.Join(dir, "vault"), files) })
+			measure(b, times, "store", func() error { return archive(b, filepath.Join(dir, "vault"), files) })
 			peak = max(peak, peakMemory())
-			took(b, times, "compress", func() error { return compress(filepath.Join(dir, "out"), files) })
-			if shell {
-				took(b, times, "shell", func() error { return safeSequence(filepath.Join(dir, "shell"), files) })
-				took(b, times, "zstd", func() error { return zstdAlone(filepath.Join(dir, "zstd"), files) })
+			measure(b, times, "compress", func() error { return compress(filepath.Join(dir, "out"), files) })
+			if hasZstd {
+				measure(b, times, "shell", func() error { return shellArchive(filepath.Join(dir, "shell"), files) })
+				measure(b, times, "zstd", func() error { return zstdOnly(filepath.Join(dir, "zstd"), files) })
 			}
 		}
 	}
-	b.ReportMetric(0, "ns/op") // of both sides and the waiting between: says nothing
+	b.ReportMetric(0, "ns/op") // meaningless here, because it covers all implementations
 	for name, all := range times {
 		b.ReportMetric(median(all).Seconds(), name+"-s")
 	}
 	b.ReportMetric(float64(peak)/1e6, "MB-peak")
-	if shell {
+	if hasZstd {
 		b.ReportMetric(median(times["shell"]).Seconds()/median(times["store"]).Seconds(), "x-faster")
 		b.ReportMetric(median(times["compress"]).Seconds()/median(times["zstd"]).Seconds(), "x-zstd")
 	}
 }
 
-// took times one side, on a disk that has nothing left to write.
-func took(b *testing.B, times map[string][]time.Duration, name string, do func() error) {
+// measure flushes the disk cache and then times fn.
+func measure(b *testing.B, times map[string][]time.Duration, name string, fn func() error) {
 	b.Helper()
 	if err := exec.Command("sync").Run(); err != nil {
-		b.Skip("there is no sync")
+		b.Skip("sync is not available")
 	}
 	debug.FreeOSMemory()
-	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0) // what the peak counts from; Linux
-	began := time.Now()
-	if err := do(); err != nil {
+	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0) // resets the peak RSS on Linux
+	start := time.Now()
+	if err := fn(); err != nil {
 		b.Fatal(err)
 	}
-	times[name] = append(times[name], time.Since(began))
+	times[name] = append(times[name], time.Since(start))
 }
 
 func median(all []time.Duration) time.Duration {
@@ -86,7 +84,7 @@ func median(all []time.Duration) time.Duration {
 	return all[len(all)/2]
 }
 
-// peakMemory gives the highest resident memory of the process; 0: not known.
+// peakMemory returns the peak RSS of the process in bytes, or 0 if it is unknown.
 func peakMemory() int64 {
 	text, err := os.ReadFile("/proc/self/status")
 	if err != nil {
@@ -101,43 +99,43 @@ func peakMemory() int64 {
 	return kib << 10
 }
 
-// archive is what a run does with extents: all at once, as the store lets it.
+// archive puts all files concurrently, as a run does.
 func archive(b *testing.B, vault string, files []string) error {
 	b.Helper()
-	d, err := NewRepository(Config{Name: "vault", Path: vault, Compress: true, FullSpeed: true})
+	repo, err := NewRepository(Config{Name: "vault", Path: vault, Compress: true, FullSpeed: true})
 	if err != nil {
 		return err
 	}
-	failed := make([]error, len(files))
-	var wait sync.WaitGroup
+	errs := make([]error, len(files))
+	var wg sync.WaitGroup
 	for i, path := range files {
-		wait.Go(func() {
+		wg.Go(func() {
 			f, err := os.Open(path)
 			if err == nil {
-				_, err = d.Put(b.Context(), extent(filepath.Base(path)), Facts{Bytes: corpusFile, Log: path}, f)
+				_, err = repo.Put(b.Context(), extent(filepath.Base(path)), Facts{Bytes: corpusFileSize, Log: path}, f)
 				err = errors.Join(err, f.Close())
 			}
-			failed[i] = err
+			errs[i] = err
 		})
 	}
-	wait.Wait()
-	return errors.Join(append(failed, os.RemoveAll(vault))...)
+	wg.Wait()
+	return errors.Join(append(errs, os.RemoveAll(vault))...)
 }
 
-// compress is compression alone, one file after the other as zstd does it.
+// compress only compresses, one file at a time like zstd.
 func compress(out string, files []string) error {
 	for _, path := range files {
-		from, err := os.Open(path)
+		src, err := os.Open(path)
 		if err != nil {
 			return err
 		}
-		to, err := fsys.At(filepath.Dir(out)).Create(filepath.Base(out))
+		dst, err := fsys.At(filepath.Dir(out)).Create(filepath.Base(out))
 		if err != nil {
 			return err
 		}
-		w := &frameWriter{to: &fileWriter{file: to}, sum: counted{hash: noHash{}}}
-		err = w.copy(context.Background(), frameBytes, false, from)
-		if err := errors.Join(err, from.Close(), to.Close(), os.Remove(out)); err != nil {
+		w := &frameWriter{dst: &fileWriter{file: dst}, sum: countingHash{hash: noHash{}}}
+		err = w.copy(context.Background(), frameBytes, false, src)
+		if err := errors.Join(err, src.Close(), dst.Close(), os.Remove(out)); err != nil {
 			return err
 		}
 	}
@@ -148,8 +146,8 @@ type noHash struct{ hash.Hash }
 
 func (noHash) Write(b []byte) (int, error) { return len(b), nil }
 
-// safeSequence is what a careful script does.
-func safeSequence(out string, files []string) error {
+// shellArchive hashes, compresses, syncs and verifies with shell commands.
+func shellArchive(out string, files []string) error {
 	return sh(`set -e; out=$1; shift; mkdir "$out"
 sha256sum "$@" | cut -c1-64 >"$out/before"
 zstd -q -T2 -3 --output-dir-flat "$out" "$@"
@@ -158,27 +156,27 @@ for f; do zstd -q -dc "$out/${f##*/}.zst" | sha256sum; done | cut -c1-64 >"$out/
 cmp "$out/before" "$out/after"; rm -r "$out"`, out, files)
 }
 
-func zstdAlone(out string, files []string) error {
+func zstdOnly(out string, files []string) error {
 	return sh(`set -e; out=$1; shift; for f; do zstd -q -T2 -3 -o "$out" "$f"; rm "$out"; done`, out, files)
 }
 
 func sh(script, out string, files []string) error {
-	text, err := exec.Command("sh", append([]string{"-c", script, "sh", out}, files...)...).CombinedOutput() //nolint:gosec // a test's own
+	text, err := exec.Command("sh", append([]string{"-c", script, "sh", out}, files...)...).CombinedOutput() // nolint:gosec // fixed test script
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, text)
 	}
 	return nil
 }
 
-// corpus writes files that are like log extents: half of each is records with
-// bodies of text, a fifth can't be compressed, and the rest was never written.
-func corpus(b *testing.B, dir string, count int) []string {
+// writeCorpus writes files that resemble log extents: 50% text records, 20%
+// incompressible data and 30% zeros.
+func writeCorpus(b *testing.B, dir string, count int) []string {
 	b.Helper()
-	content := make([]byte, corpusFile)
+	content := make([]byte, corpusFileSize)
 	files := make([]string, count)
 	for i := range files {
 		files[i] = filepath.Join(dir, fmt.Sprintf("S%07d.LOG", i))
-		extentLike(rand.New(rand.NewPCG(uint64(i), 16)), content)
+		fillExtent(rand.New(rand.NewPCG(uint64(i), 16)), content)
 		if err := os.WriteFile(files[i], content, 0o600); err != nil {
 			b.Fatal(err)
 		}
@@ -186,7 +184,7 @@ func corpus(b *testing.B, dir string, count int) []string {
 	return files
 }
 
-func extentLike(r *rand.Rand, content []byte) {
+func fillExtent(r *rand.Rand, content []byte) {
 	text, noise := len(content)/2, len(content)/2+len(content)/5
 	words := make([]string, 2000)
 	for i := range words {
@@ -197,19 +195,19 @@ func extentLike(r *rand.Rand, content []byte) {
 		words[i] = string(word)
 	}
 	common := rand.NewZipf(r, 1.1, 4, uint64(len(words)-1))
-	for at, number := 0, uint64(0); at < text; number++ {
+	for offset, number := 0, uint64(0); offset < text; number++ {
 		var record []byte
-		record = binary.BigEndian.AppendUint32(record, 0x484c5248) // an eyecatcher, as a log record has
+		record = binary.BigEndian.AppendUint32(record, 0x484c5248) // eyecatcher
 		record = binary.BigEndian.AppendUint64(record, number*737)
-		record = binary.BigEndian.AppendUint64(record, r.Uint64()) // ids have no pattern
+		record = binary.BigEndian.AppendUint64(record, r.Uint64()) // random ID
 		record = append(record, "AMQ ORDERS          PAYMENTS.IN "...)
 		for range 20 + r.IntN(120) {
 			record = append(append(record, words[common.Uint64()]...), ' ')
 		}
-		at += copy(content[at:text], record)
+		offset += copy(content[offset:text], record)
 	}
-	for at := text; at+8 <= noise; at += 8 {
-		binary.LittleEndian.PutUint64(content[at:], r.Uint64())
+	for offset := text; offset+8 <= noise; offset += 8 {
+		binary.LittleEndian.PutUint64(content[offset:], r.Uint64())
 	}
 	clear(content[noise:])
 }

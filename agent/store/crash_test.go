@@ -13,11 +13,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-var errPower = errors.New("the power is gone")
+var errPower = errors.New("power failure")
 
-// powerFails lets so many operations be done.
-func powerFails(d *crashtest.Disk, after int) {
-	d.Fault(func(crashtest.Op) error {
+// failPowerAfter makes every operation fail after the given number have succeeded.
+func failPowerAfter(disk *crashtest.Disk, after int) {
+	disk.Fault(func(crashtest.Op) error {
 		after--
 		if after < 0 {
 			return errPower
@@ -26,29 +26,28 @@ func powerFails(d *crashtest.Disk, after int) {
 	})
 }
 
-// crashes are the ways in which a disk comes back.
-func crashes(d *crashtest.Disk, seed int) {
-	d.Fault(nil)
+// crashDisk simulates a reboot. seed selects which unsynced writes survive.
+func crashDisk(disk *crashtest.Disk, seed int) {
+	disk.Fault(nil)
 	switch r := rand.New(rand.NewPCG(uint64(seed), 2)); seed % 3 {
 	case 0:
-		d.Crash()
+		disk.Crash()
 	case 1:
-		d.CrashAfter(r.Int64N(d.Unsynced() + 1))
+		disk.CrashAfter(r.Int64N(disk.Unsynced() + 1))
 	default:
-		d.CrashScattered(r)
+		disk.CrashScattered(r)
 	}
 }
 
-// wholeOrNone makes sure of what the store says after a crash, and gives how
-// many copies it has.
-func wholeOrNone(t *testing.T, d *Repository, contents map[string][]byte) int {
+// assertCopiesIntact checks that every listed copy is intact and returns their number.
+func assertCopiesIntact(t *testing.T, repo *Repository, contents map[string][]byte) int {
 	t.Helper()
-	copies, problems := listed(d, "ORDERS")
-	if len(problems) != 0 {
-		t.Fatalf("listed with %v", problems)
+	copies, errs := listAll(repo, "ORDERS")
+	if len(errs) != 0 {
+		t.Fatalf("List: %v", errs)
 	}
 	for _, c := range copies {
-		got, err := restored(d, c)
+		got, err := readCopy(repo, c)
 		if !c.Verified || err != nil || !bytes.Equal(got, contents[c.Segment.Name]) {
 			t.Fatalf("%+v: %d bytes, %v", c, len(got), err)
 		}
@@ -56,71 +55,71 @@ func wholeOrNone(t *testing.T, d *Repository, contents map[string][]byte) int {
 	return len(copies)
 }
 
-// The power fails between any two operations: a whole copy is listed, or none,
-// and one that Put gave back is there.
+// After a power failure at any operation, the copy is either intact or not listed. If Put
+// succeeded, it is listed.
 func TestPowerLostAtEveryOperation(t *testing.T) {
 	for _, compress := range []bool{false, true} {
 		t.Run(fmt.Sprintf("compress=%t", compress), func(t *testing.T) {
-			content, ways := someBytes(5, blockSize+99), 6
-			if compress { // what is written is one block then, and making ready takes long
-				content, ways = content[:3000], 3
+			content, seeds := randomBytes(5, blockSize+99), 6
+			if compress { // compression writes a single block, and its setup is slow
+				content, seeds = content[:3000], 3
 			}
 			contents := map[string][]byte{"AMQA000006": content, "AMQA000007": content}
 			finished := false
 			for after := 0; !finished; after++ {
-				for seed := range ways {
+				for seed := range seeds {
 					files := crashtest.New()
-					put(t, onDisk(files, compress), receiver("AMQA000006"), facts(), content)
-					powerFails(files, after)
-					_, err := onDisk(files, compress).Put(t.Context(), receiver("AMQA000007"), facts(), bytes.NewReader(content))
+					put(t, newStoreOn(files, compress), receiver("AMQA000006"), testMetadata(), content)
+					failPowerAfter(files, after)
+					_, err := newStoreOn(files, compress).Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
 					finished = err == nil
-					crashes(files, seed)
-					d := onDisk(files, compress)
-					if n := wholeOrNone(t, d, contents); n < 1 || finished && n != 2 {
+					crashDisk(files, seed)
+					repo := newStoreOn(files, compress)
+					if n := assertCopiesIntact(t, repo, contents); n < 1 || finished && n != 2 {
 						t.Fatalf("after %d operations: %d copies, %v", after, n, err)
 					}
-					put(t, d, receiver("AMQA000007"), facts(), content)
-					leavesNothing(t, files, 2)
+					put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+					assertNoLeftovers(t, files, 2)
 				}
 			}
 		})
 	}
 }
 
-// leavesNothing makes sure that there are so many copies and no parts.
-func leavesNothing(t *testing.T, files fsys.FS, copies int) {
+// assertNoLeftovers checks that the directory holds only the given number of copies.
+func assertNoLeftovers(t *testing.T, files fsys.FS, copies int) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
-	if err != nil || len(names) != 2*copies || strings.Contains(strings.Join(names, " "), partSuffix) {
+	if err != nil || len(names) != 2*copies || strings.Contains(strings.Join(names, " "), tempSuffix) {
 		t.Fatalf("left %v, %v", names, err)
 	}
 }
 
-// The power fails while a damaged copy is replaced: it stays one that counts
-// as none, or is whole.
+// After a power failure while replacing a damaged copy, the copy is either intact or
+// unverified.
 func TestPowerLostWhileReplacing(t *testing.T) {
-	content := someBytes(6, 5000)
+	content := randomBytes(6, 5000)
 	contents := map[string][]byte{"AMQA000007": content}
 	finished := false
 	for after := 0; !finished; after++ {
 		for seed := range 6 {
 			files := crashtest.New()
-			d := onDisk(files, false)
-			c := put(t, d, receiver("AMQA000007"), facts(), content[1:])
+			repo := newStoreOn(files, false)
+			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content[1:])
 			damageOnDisk(t, files)
-			is(t, d.Verify(t.Context(), c), ErrDamaged)
-			powerFails(files, after)
-			_, err := onDisk(files, false).Put(t.Context(), receiver("AMQA000007"), facts(), bytes.NewReader(content))
+			assertErrorIs(t, repo.Verify(t.Context(), c), ErrDamaged)
+			failPowerAfter(files, after)
+			_, err := newStoreOn(files, false).Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
 			finished = err == nil
-			crashes(files, seed)
-			d = onDisk(files, false)
-			if now := one(t, d); now.Verified {
-				wholeOrNone(t, d, contents)
+			crashDisk(files, seed)
+			repo = newStoreOn(files, false)
+			if current := onlyCopy(t, repo); current.Verified {
+				assertCopiesIntact(t, repo, contents)
 			} else if finished {
-				t.Fatalf("put, and not there: %+v", now)
+				t.Fatalf("Put succeeded, but the copy is unverified: %+v", current)
 			}
-			put(t, d, receiver("AMQA000007"), facts(), content)
-			leavesNothing(t, files, 1)
+			put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+			assertNoLeftovers(t, files, 1)
 		}
 	}
 }
@@ -137,93 +136,157 @@ func damageOnDisk(t *testing.T, files *crashtest.Disk) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			files.Put("ORDERS.qm/"+name, flip(b))
+			files.Put("ORDERS.qm/"+name, flipBit(b))
 		}
 	}
 }
 
-// Damage that was found is not forgotten, and a crash while it is written down
-// leaves the manifest whole.
-func TestPowerLostWhileDamageIsWrittenDown(t *testing.T) {
+// Reported damage survives a crash, and a crash while recording it leaves a valid
+// manifest.
+func TestPowerLostWhileRecordingDamage(t *testing.T) {
 	for after := range 40 {
 		files := crashtest.New()
-		d := onDisk(files, false)
-		c := put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
+		repo := newStoreOn(files, false)
+		c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 		damageOnDisk(t, files)
-		powerFails(files, after)
-		err := d.Verify(t.Context(), c)
-		crashes(files, after)
-		if now := one(t, onDisk(files, false)); now.Verified && errors.Is(err, ErrDamaged) && !errors.Is(err, errPower) {
+		failPowerAfter(files, after)
+		err := repo.Verify(t.Context(), c)
+		crashDisk(files, after)
+		if current := onlyCopy(t, newStoreOn(files, false)); current.Verified && errors.Is(err, ErrDamaged) && !errors.Is(err, errPower) {
 			t.Errorf("after %d operations: %v, and listed as verified", after, err)
 		}
 	}
 }
 
 func TestDiskFull(t *testing.T) {
-	content := someBytes(7, 10_000)
+	content := randomBytes(7, 10_000)
 	for limit := int64(1); ; limit += 97 {
 		files := crashtest.New()
-		put(t, onDisk(files, false), receiver("AMQA000006"), facts(), []byte("x"))
+		put(t, newStoreOn(files, false), receiver("AMQA000006"), testMetadata(), []byte("x"))
 		used := int64(1500)
 		files.Limit(used + limit)
-		d := onDisk(files, false)
-		_, err := d.Put(t.Context(), receiver("AMQA000007"), facts(), bytes.NewReader(content))
+		repo := newStoreOn(files, false)
+		_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
 		contents := map[string][]byte{"AMQA000006": []byte("x"), "AMQA000007": content}
-		n := wholeOrNone(t, d, contents)
+		n := assertCopiesIntact(t, repo, contents)
 		if err == nil {
 			if n != 2 {
-				t.Fatal("put, and not there")
+				t.Fatal("Put succeeded, but the copy is not listed")
 			}
 			return
 		}
-		if is(t, err, syscall.ENOSPC); n != 1 {
+		if assertErrorIs(t, err, syscall.ENOSPC); n != 1 {
 			t.Fatalf("limit %d: %d copies", limit, n)
 		}
-		put(t, unlimited(files), receiver("AMQA000007"), facts(), content)
-		leavesNothing(t, files, 2)
+		put(t, withoutDiskLimit(files), receiver("AMQA000007"), testMetadata(), content)
+		assertNoLeftovers(t, files, 2)
 	}
 }
 
-func unlimited(files *crashtest.Disk) *Repository {
+func withoutDiskLimit(files *crashtest.Disk) *Repository {
 	files.Limit(0)
-	return onDisk(files, false)
+	return newStoreOn(files, false)
 }
 
-// A disk that can't be read is no damaged copy, and a write that can't be made
-// is none at all.
-func TestFaults(t *testing.T) {
-	broken := errors.New("broken")
+// Put returns I/O errors, and Verify does not mistake a read error for damage.
+func TestIOErrors(t *testing.T) {
+	errInjected := errors.New("broken")
 	for _, kind := range []crashtest.Kind{crashtest.Create, crashtest.Write, crashtest.Sync, crashtest.Read, crashtest.Rename, crashtest.SyncDir} {
 		files := crashtest.New()
-		d := onDisk(files, false)
-		fault(files, kind, broken)
-		_, err := d.Put(t.Context(), receiver("AMQA000007"), facts(), strings.NewReader("content"))
-		is(t, err, broken)
+		repo := newStoreOn(files, false)
+		injectFault(files, kind, errInjected)
+		_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
+		assertErrorIs(t, err, errInjected)
 	}
 	files := crashtest.New()
-	d := onDisk(files, true)
-	c := put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
+	repo := newStoreOn(files, true)
+	c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 	files.Fault(func(op crashtest.Op) error {
 		if op.Kind == crashtest.Read && !strings.HasSuffix(op.Name, manifestSuffix) {
-			return broken
+			return errInjected
 		}
 		return nil
 	})
-	err := d.Verify(t.Context(), c)
-	if !errors.Is(err, broken) || errors.Is(err, ErrDamaged) {
-		t.Errorf("a disk that can't be read: %v", err)
+	err := repo.Verify(t.Context(), c)
+	if !errors.Is(err, errInjected) || errors.Is(err, ErrDamaged) {
+		t.Errorf("Verify with a read error: %v", err)
 	}
 	files.Fault(nil)
-	if now := one(t, d); !now.Verified {
-		t.Errorf("%+v", now)
+	if current := onlyCopy(t, repo); !current.Verified {
+		t.Errorf("%+v", current)
 	}
 }
 
-func fault(files *crashtest.Disk, kind crashtest.Kind, err error) {
+func injectFault(files *crashtest.Disk, kind crashtest.Kind, err error) {
 	files.Fault(func(op crashtest.Op) error {
 		if op.Kind == kind {
 			return err
 		}
 		return nil
 	})
+}
+
+// corruptingFS silently corrupts writes to selected files.
+type corruptingFS struct {
+	fsys.FS
+	affects func(name string) bool
+	corrupt func(b []byte) []byte
+}
+
+func (c *corruptingFS) Create(name string) (fsys.File, error) {
+	f, err := c.FS.Create(name)
+	if err != nil || !c.affects(name) {
+		return f, err
+	}
+	return corruptingFile{f, c.corrupt}, nil
+}
+
+type corruptingFile struct {
+	fsys.File
+	corrupt func(b []byte) []byte
+}
+
+func (f corruptingFile) WriteAt(b []byte, off int64) (int, error) {
+	if _, err := f.File.WriteAt(f.corrupt(bytes.Clone(b)), off); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+// Silent corruption of the content or the manifest is detected before the copy is listed,
+// so it can never justify a delete.
+func TestSilentWriteCorruption(t *testing.T) {
+	files := map[string]func(name string) bool{
+		"content":  func(name string) bool { return !strings.Contains(name, manifestSuffix) },
+		"manifest": func(name string) bool { return strings.Contains(name, manifestSuffix) },
+	}
+	corruptions := map[string]func(b []byte) []byte{
+		"flipped bit": flipBit,
+		"only zeros":  func(b []byte) []byte { return make([]byte, len(b)) },
+		"truncated":   func(b []byte) []byte { return b[:len(b)-1] },
+		"extra byte":  func(b []byte) []byte { return append(b, b[len(b)-1]) },
+	}
+	for file, affects := range files {
+		for name, corrupt := range corruptions {
+			for _, compress := range []bool{false, true} {
+				t.Run(file+" "+name, func(t *testing.T) {
+					disk := crashtest.New()
+					faulty := &corruptingFS{FS: disk, affects: affects, corrupt: corrupt}
+					repo := newStoreOn(faulty, compress)
+					content := randomBytes(9, 10_000)
+					_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
+					assertErrorIs(t, err, ErrDamaged)
+					if copies, errs := listAll(repo, "ORDERS"); len(copies) != 0 || len(errs) != 0 {
+						t.Errorf("listed %v, %v", copies, errs)
+					}
+					faulty.affects = func(string) bool { return false } // the disk is replaced
+					c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+					if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
+						t.Errorf("put again: %d bytes, %v", len(got), err)
+					}
+					assertNoLeftovers(t, disk, 1)
+				})
+			}
+		}
+	}
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -13,66 +14,68 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// flip changes one bit in the middle.
-func flip(b []byte) []byte {
+// flipBit flips one bit in the middle of b.
+func flipBit(b []byte) []byte {
 	b[len(b)/2] ^= 1
 	return b
 }
 
-func TestVerifyFindsAChangedByte(t *testing.T) {
-	for name, change := range map[string]func(*Config){"segment": func(*Config) {}, "zst": compressing} {
+func TestVerifyDetectsFlippedBit(t *testing.T) {
+	for name, change := range map[string]func(*Config){"segment": func(*Config) {}, "zst": withCompression} {
 		t.Run(name, func(t *testing.T) {
-			d := newStore(t, change)
-			content := someBytes(3, 1<<20)
-			c := put(t, d, receiver("AMQA000007"), facts(), content)
-			file := filesOf(t, d, "*."+name)[0]
-			edit(t, file, flip)
-			is(t, d.Verify(t.Context(), c), ErrDamaged)
-			_, err := restored(d, c)
-			is(t, err, ErrDamaged)
-			if one(t, d).Verified {
+			repo := newStore(t, change)
+			content := randomBytes(3, 1<<20)
+			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+			file := globStore(t, repo, "*."+name)[0]
+			editFile(t, file, flipBit)
+			assertErrorIs(t, repo.Verify(t.Context(), c), ErrDamaged)
+			_, err := readCopy(repo, c)
+			assertErrorIs(t, err, ErrDamaged)
+			if onlyCopy(t, repo).Verified {
 				t.Error("a damaged copy is listed as verified")
 			}
-			for e := range d.Entries(t.Context(), "ORDERS") {
-				is(t, e.Problem, ErrDamaged)
+			for e := range repo.Entries(t.Context(), "ORDERS") {
+				assertErrorIs(t, e.Problem, ErrDamaged)
 			}
-			edit(t, file, flip) // a disk that reads well again
-			if err := d.Verify(t.Context(), c); err != nil || !one(t, d).Verified {
+			editFile(t, file, flipBit) // undo the damage
+			if err := repo.Verify(t.Context(), c); err != nil || !onlyCopy(t, repo).Verified {
 				t.Errorf("after the repair: %v", err)
 			}
 		})
 	}
 }
 
-func TestEveryKindOfDamage(t *testing.T) {
+func TestDamagedContent(t *testing.T) {
 	tests := map[string]func(t *testing.T, path string){
-		"gone":       func(t *testing.T, path string) { remove(t, path) },
-		"cut":        func(t *testing.T, path string) { edit(t, path, func(b []byte) []byte { return b[:len(b)-1] }) },
-		"longer":     func(t *testing.T, path string) { edit(t, path, func(b []byte) []byte { return append(b, 0) }) },
-		"empty":      func(t *testing.T, path string) { edit(t, path, func([]byte) []byte { return nil }) },
-		"only zeros": func(t *testing.T, path string) { edit(t, path, func(b []byte) []byte { return make([]byte, len(b)) }) },
-		"not zstd":   func(t *testing.T, path string) { edit(t, path, func(b []byte) []byte { return bytes.ToUpper(b) }) },
+		"missing":   func(t *testing.T, path string) { removeFile(t, path) },
+		"truncated": func(t *testing.T, path string) { editFile(t, path, func(b []byte) []byte { return b[:len(b)-1] }) },
+		"longer":    func(t *testing.T, path string) { editFile(t, path, func(b []byte) []byte { return append(b, 0) }) },
+		"empty":     func(t *testing.T, path string) { editFile(t, path, func([]byte) []byte { return nil }) },
+		"only zeros": func(t *testing.T, path string) {
+			editFile(t, path, func(b []byte) []byte { return make([]byte, len(b)) })
+		},
+		"not zstd": func(t *testing.T, path string) { editFile(t, path, func(b []byte) []byte { return bytes.ToUpper(b) }) },
 	}
 	for name, damage := range tests {
-		for _, s := range []func(*Config){func(*Config) {}, compressing} {
+		for _, s := range []func(*Config){func(*Config) {}, withCompression} {
 			t.Run(name, func(t *testing.T) {
-				d := newStore(t, s)
-				content := someBytes(4, 100_000)
+				repo := newStore(t, s)
+				content := randomBytes(4, 100_000)
 				copy(content, "lower case")
-				c := put(t, d, receiver("AMQA000007"), facts(), content)
-				damage(t, filesOf(t, d, "*.segment*")[0])
-				is(t, d.Verify(t.Context(), c), ErrDamaged)
-				if one(t, d).Verified {
+				c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+				damage(t, globStore(t, repo, "*.segment*")[0])
+				assertErrorIs(t, repo.Verify(t.Context(), c), ErrDamaged)
+				if onlyCopy(t, repo).Verified {
 					t.Error("listed as verified")
 				}
-				if _, err := restored(d, c); !errors.Is(err, ErrDamaged) {
+				if _, err := readCopy(repo, c); !errors.Is(err, ErrDamaged) {
 					t.Errorf("restored: %v", err)
 				}
-				again := put(t, d, receiver("AMQA000007"), facts(), content) // the remedy
-				if err := d.Verify(t.Context(), again); err != nil || !one(t, d).Verified {
+				again := put(t, repo, receiver("AMQA000007"), testMetadata(), content) // repairs the copy
+				if err := repo.Verify(t.Context(), again); err != nil || !onlyCopy(t, repo).Verified {
 					t.Errorf("put again: %v", err)
 				}
-				if got := filesOf(t, d, "*.segment*"); len(got) != 1 {
+				if got := globStore(t, repo, "*.segment*"); len(got) != 1 {
 					t.Errorf("left %v", got)
 				}
 			})
@@ -80,123 +83,122 @@ func TestEveryKindOfDamage(t *testing.T) {
 	}
 }
 
-func remove(t *testing.T, path string) {
+func removeFile(t *testing.T, path string) {
 	t.Helper()
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// A copy that lost its content, or some of it, says so without being read.
+// List detects missing or truncated content without reading it.
 func TestLostContentIsNotVerified(t *testing.T) {
 	for name, lose := range map[string]func(path string){
-		"its file": func(path string) { remove(t, path) },
-		"its end":  func(path string) { edit(t, path, func(b []byte) []byte { return b[:len(b)-1] }) },
-		"any byte": func(path string) { edit(t, path, func([]byte) []byte { return nil }) },
+		"its file": func(path string) { removeFile(t, path) },
+		"its end":  func(path string) { editFile(t, path, func(b []byte) []byte { return b[:len(b)-1] }) },
+		"any data": func(path string) { editFile(t, path, func([]byte) []byte { return nil }) },
 	} {
-		d := newStore(t)
-		put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
-		lose(filesOf(t, d, "*.segment")[0])
-		if one(t, d).Verified {
+		repo := newStore(t)
+		put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+		lose(globStore(t, repo, "*.segment")[0])
+		if onlyCopy(t, repo).Verified {
 			t.Errorf("a copy without %s is listed as verified", name)
 		}
 	}
 }
 
-func TestDamagedManifestIsAnErrorOfItsOwn(t *testing.T) {
-	other := func(t *testing.T, path string) {
+func TestDamagedManifest(t *testing.T) {
+	rename := func(t *testing.T, path string) {
 		moved := filepath.Join(filepath.Dir(path), "QMORDERS.AMQA000099.20260527122000.0000000000000000.json")
 		if err := os.Rename(path, moved); err != nil {
 			t.Fatal(err)
 		}
 	}
 	tests := map[string]func(t *testing.T, path string){
-		"half":                       func(t *testing.T, path string) { edit(t, path, func(b []byte) []byte { return b[:len(b)/2] }) },
-		"empty":                      func(t *testing.T, path string) { edit(t, path, func([]byte) []byte { return nil }) },
-		"another byte":               func(t *testing.T, path string) { edit(t, path, flip) },
-		"under another name":         other,
-		"of another size than it is": func(t *testing.T, path string) { edit(t, path, replace(`"bytes": 7`, `"bytes": 8`)) },
-		"much too long": func(t *testing.T, path string) {
-			edit(t, path, func([]byte) []byte { return make([]byte, longestManifest+1) })
+		"truncated":   func(t *testing.T, path string) { editFile(t, path, func(b []byte) []byte { return b[:len(b)/2] }) },
+		"empty":       func(t *testing.T, path string) { editFile(t, path, func([]byte) []byte { return nil }) },
+		"flipped bit": func(t *testing.T, path string) { editFile(t, path, flipBit) },
+		"renamed":     rename,
+		"edited size": func(t *testing.T, path string) { editFile(t, path, replaceOnce(`"bytes": 7`, `"bytes": 8`)) },
+		"too large": func(t *testing.T, path string) {
+			editFile(t, path, func([]byte) []byte { return make([]byte, maxManifestBytes+1) })
 		},
 	}
 	for name, damage := range tests {
 		t.Run(name, func(t *testing.T) {
-			d := newStore(t)
-			put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
-			put(t, d, receiver("AMQA000008"), facts(), []byte("content"))
-			damage(t, filesOf(t, d, "*AMQA000007*.json")[0])
-			copies, problems := listed(d, "ORDERS")
-			if len(copies) != 1 || copies[0].Segment.Name != "AMQA000008" || len(problems) != 1 {
-				t.Fatalf("listed %+v, %v", copies, problems)
+			repo := newStore(t)
+			put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+			put(t, repo, receiver("AMQA000008"), testMetadata(), []byte("content"))
+			damage(t, globStore(t, repo, "*AMQA000007*.json")[0])
+			copies, errs := listAll(repo, "ORDERS")
+			if len(copies) != 1 || copies[0].Segment.Name != "AMQA000008" || len(errs) != 1 {
+				t.Fatalf("listed %+v, %v", copies, errs)
 			}
-			is(t, problems[0], ErrManifest)
-			if name == "under another name" {
+			assertErrorIs(t, errs[0], ErrManifest)
+			if name == "renamed" {
 				return
 			}
-			put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
-			if copies, problems := listed(d, "ORDERS"); len(copies) != 2 || len(problems) != 0 {
-				t.Errorf("put again: %+v, %v", copies, problems)
+			put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+			if copies, errs := listAll(repo, "ORDERS"); len(copies) != 2 || len(errs) != 0 {
+				t.Errorf("put again: %+v, %v", copies, errs)
 			}
 		})
 	}
 }
 
-func replace(old, now string) func([]byte) []byte {
-	return func(b []byte) []byte { return bytes.Replace(b, []byte(old), []byte(now), 1) }
+func replaceOnce(from, to string) func([]byte) []byte {
+	return func(b []byte) []byte { return bytes.Replace(b, []byte(from), []byte(to), 1) }
 }
 
-// A manifest of a later version is somebody's copy: it is not written over.
-func TestManifestOfAnotherVersionStays(t *testing.T) {
-	d := newStore(t)
-	put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
-	edit(t, filesOf(t, d, "*.json")[0], replace("manifest/v1", "manifest/v2"))
-	_, err := d.Put(t.Context(), receiver("AMQA000007"), facts(), strings.NewReader("content"))
-	is(t, err, ErrManifest)
-	if _, problems := listed(d, "ORDERS"); len(problems) != 1 {
-		t.Errorf("%v", problems)
+func TestNewerManifestIsNotOverwritten(t *testing.T) {
+	repo := newStore(t)
+	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+	editFile(t, globStore(t, repo, "*.json")[0], replaceOnce("manifest/v1", "manifest/v2"))
+	_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
+	assertErrorIs(t, err, ErrManifest)
+	if _, errs := listAll(repo, "ORDERS"); len(errs) != 1 {
+		t.Errorf("%v", errs)
 	}
 }
 
-func TestCopyThatIsNotThere(t *testing.T) {
-	d := newStore(t)
-	c := put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
+func TestCopyNotFound(t *testing.T) {
+	repo := newStore(t)
+	c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 	others := []struct{ opened, sha string }{{"2026-05-27-12.20.01.000000", c.SHA256}, {c.Opened, digestOf(nil)}}
 	for _, other := range others {
 		c := c
 		c.Opened, c.SHA256 = other.opened, other.sha
-		is(t, d.Verify(t.Context(), c), ErrNotThere)
-		_, err := d.Open(t.Context(), c)
-		is(t, err, ErrNotThere)
+		assertErrorIs(t, repo.Verify(t.Context(), c), ErrNotFound)
+		_, err := repo.Open(t.Context(), c)
+		assertErrorIs(t, err, ErrNotFound)
 	}
 }
 
-func TestLinksAreRefused(t *testing.T) {
+func TestSymlinksAreRejected(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("links need a privilege there")
+		t.Skip("creating symbolic links requires a privilege on Windows")
 	}
-	replace := map[string]string{"content": "*.segment", "manifest": "*.json", "lock": "lock", "folder": ""}
-	for what, pattern := range replace {
-		t.Run(what, func(t *testing.T) {
-			d := newStore(t)
-			c := put(t, d, receiver("AMQA000007"), facts(), []byte("content"))
-			path := filepath.Join(d.path, "ORDERS.qm")
+	patterns := map[string]string{"content": "*.segment", "manifest": "*.json", "lock": "lock", "directory": ""}
+	for name, pattern := range patterns {
+		t.Run(name, func(t *testing.T) {
+			repo := newStore(t)
+			c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+			path := filepath.Join(repo.path, "ORDERS.qm")
 			if pattern != "" {
-				path = filesOf(t, d, pattern)[0]
+				path = globStore(t, repo, pattern)[0]
 			}
 			outside := filepath.Join(t.TempDir(), "outside")
 			if err := errors.Join(os.Rename(path, outside), os.Symlink(outside, path)); err != nil {
 				t.Fatal(err)
 			}
-			_, err := d.Put(t.Context(), receiver("AMQA000007"), facts(), strings.NewReader("content"))
-			is(t, err, ErrLink)
-			if what == "lock" {
+			_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
+			assertErrorIs(t, err, ErrIrregularFile)
+			if name == "lock" {
 				return
 			}
-			is(t, d.Verify(t.Context(), c), ErrLink)
-			copies, problems := listed(d, "ORDERS")
-			if len(copies) == 1 && copies[0].Verified || len(copies)+len(problems) != 1 {
-				t.Errorf("listed %+v, %v", copies, problems)
+			assertErrorIs(t, repo.Verify(t.Context(), c), ErrIrregularFile)
+			copies, errs := listAll(repo, "ORDERS")
+			if len(copies) == 1 && copies[0].Verified || len(copies)+len(errs) != 1 {
+				t.Errorf("listed %+v, %v", copies, errs)
 			}
 		})
 	}
@@ -204,15 +206,94 @@ func TestLinksAreRefused(t *testing.T) {
 
 func TestReadOnlyStore(t *testing.T) {
 	files := crashtest.New()
-	c := put(t, onDisk(files, false), receiver("AMQA000007"), facts(), []byte("content"))
-	d := onDisk(fsys.ReadOnly(files), false)
-	_, err := d.Put(t.Context(), receiver("AMQA000008"), facts(), strings.NewReader("content"))
-	is(t, err, fsys.ErrReadOnly)
-	if err := d.Verify(t.Context(), c); err != nil || one(t, d) != c {
+	c := put(t, newStoreOn(files, false), receiver("AMQA000007"), testMetadata(), []byte("content"))
+	repo := newStoreOn(fsys.ReadOnly(files), false)
+	_, err := repo.Put(t.Context(), receiver("AMQA000008"), testMetadata(), strings.NewReader("content"))
+	assertErrorIs(t, err, fsys.ErrReadOnly)
+	if err := repo.Verify(t.Context(), c); err != nil || onlyCopy(t, repo) != c {
 		t.Error(err)
 	}
 	damageOnDisk(t, files)
-	err = d.Verify(t.Context(), c) // and it can't be written down
-	is(t, err, ErrDamaged)
-	is(t, err, fsys.ErrReadOnly)
+	err = repo.Verify(t.Context(), c) // the damage cannot be recorded
+	assertErrorIs(t, err, ErrDamaged)
+	assertErrorIs(t, err, fsys.ErrReadOnly)
+}
+
+// twoExtents stores two extents of equal size and returns the paths of their files that
+// match pattern.
+func twoExtents(t *testing.T, encoding string, pattern string) (repo *Repository, first, second string, verify func(name string) error) {
+	t.Helper()
+	format := encodings[encoding]
+	repo = newStore(t, func(s *Config) { s.Compress = format.compress })
+	errs := map[string]func() error{}
+	for i := range 2 {
+		number := fmt.Sprintf("%07d", 7+i)
+		meta := Facts{First: number, Last: number, Incarnation: "ORDERS_1"}
+		c := format.put(t, repo, extent("S"+number+".LOG"), meta, randomBytes(uint64(i), 100_000))
+		errs[c.Segment.Name] = func() error { return repo.Verify(t.Context(), c) }
+	}
+	return repo, globStore(t, repo, "*S0000007*"+pattern)[0], globStore(t, repo, "*S0000008*"+pattern)[0], func(name string) error { return errs[name]() }
+}
+
+func swap(t *testing.T, a, b string) {
+	t.Helper()
+	if err := errors.Join(os.Rename(a, a+".x"), os.Rename(b, a), os.Rename(a+".x", b)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Verify fails for, and names, exactly the segments whose files were damaged.
+func TestVerifyNamesDamagedSegment(t *testing.T) {
+	damages := map[string]struct {
+		pattern string
+		want    error
+		both    bool
+		apply   func(t *testing.T, a, b string)
+	}{
+		"flipped bit":          {".segment*", ErrDamaged, false, func(t *testing.T, a, _ string) { editFile(t, a, flipBit) }},
+		"truncated":            {".segment*", ErrDamaged, false, func(t *testing.T, a, _ string) { editFile(t, a, func(b []byte) []byte { return b[:len(b)/2] }) }},
+		"swapped contents":     {".segment*", ErrDamaged, true, swap},
+		"swapped manifests":    {".json", ErrManifest, true, swap},
+		"overwritten content":  {".segment*", ErrDamaged, false, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
+		"overwritten manifest": {".json", ErrManifest, false, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
+	}
+	for name, damage := range damages {
+		for encoding := range encodings {
+			t.Run(name+" "+encoding, func(t *testing.T) {
+				repo, a, b, verify := twoExtents(t, encoding, damage.pattern)
+				damage.apply(t, a, b)
+				for segment, bad := range map[string]bool{"S0000007.LOG": true, "S0000008.LOG": damage.both} {
+					err := verify(segment)
+					if !bad {
+						if err != nil {
+							t.Errorf("%s: %v", segment, err)
+						}
+						continue
+					}
+					if assertErrorIs(t, err, damage.want); err == nil || !strings.Contains(err.Error(), segment) {
+						t.Errorf("%v does not name %s", err, segment)
+					}
+				}
+				copies, errs := listAll(repo, "ORDERS")
+				verified := 0
+				for _, c := range copies {
+					if c.Verified {
+						verified++
+					}
+				}
+				if want := map[bool]int{true: 0, false: 1}[damage.both]; verified != want || len(copies)+len(errs) != 2 {
+					t.Errorf("%d verified of %+v, %v", verified, copies, errs)
+				}
+			})
+		}
+	}
+}
+
+func readFile(t *testing.T, path string) []byte {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
 }

@@ -1,24 +1,21 @@
-// Package store keeps segments that leave a system, and says which are kept.
+// Package store archives log segments and lists, verifies, restores and prunes the
+// copies.
 //
-// A segment counts as saved when its manifest says so and only then. A copy
-// becomes one in this order: it is written under a name of its own, synced,
-// read back and compared by SHA-256, renamed, the folder synced; then the
-// manifest goes the same way. Power lost at any moment leaves a whole copy
-// that is listed, or none. [Directory.Put] returns after the last step, so
-// that what it said can be followed by a delete.
+// A segment counts as archived only if it has a manifest. [Repository.Put] writes the
+// content to a temporary file, syncs it, reads it back and compares its SHA-256, renames
+// it and syncs the directory. It then writes the manifest the same way. A power failure
+// at any point leaves either a complete, listed copy or none, so the segment can be
+// deleted once Put returns.
 //
-// There are four kinds. [Directory] keeps the segments themselves, or save
-// files that hold them. [Command] hands them to commands of the site's archive
-// and keeps the manifests. [External] keeps nothing: the site saves, and
-// the system's own list tells when that is proved.
+// Package dirstore keeps segments, or IBM i save files, in a directory. Package cmdstore
+// passes them to the site's archive product. Both are built on [Repository]. An
+// [External] store holds nothing; the site saves the segments itself.
 //
-// A copy that is compressed is a row of zstd frames with a table at its end. One
-// engine compresses and reads back for all stores of the process, on several
-// processors and in bounded memory; what reads a log of this machine does so at
-// low priority.
+// A compressed copy is a sequence of zstd frames followed by a seek table. One worker
+// pool compresses and verifies for all stores in the process, in parallel and in bounded
+// memory. Local logs are read at low priority.
 //
-// A copy is removed by [Directory.Remove] alone, and [Prunable] says which may
-// be: those older than every range that a recovery needs. What is cleared away
-// besides is what was never a copy, or is none any more: files of one that was
-// cut short, in its making or in its removal.
+// Only [Repository.Remove] removes a copy, and [PlanPrune] selects the copies that are
+// older than every range a recovery needs. The only other files ever removed are
+// leftovers of an interrupted Put or Remove, and damaged content that has been replaced.
 package store

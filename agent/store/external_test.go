@@ -7,14 +7,14 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-func TestExternalHoldsNothing(t *testing.T) {
+func TestExternal(t *testing.T) {
 	s := NewExternal("brms")
-	_, err := s.Put(t.Context(), receiver("AMQA000007"), facts(), strings.NewReader("x"))
-	is(t, err, ErrHoldsNothing)
-	is(t, s.Verify(t.Context(), recovery.Copy{}), ErrHoldsNothing)
+	_, err := s.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("x"))
+	assertErrorIs(t, err, ErrExternal)
+	assertErrorIs(t, s.Verify(t.Context(), recovery.Copy{}), ErrExternal)
 	_, err = s.Open(t.Context(), recovery.Copy{})
-	is(t, err, ErrHoldsNothing)
-	if copies, problems := listed(s, "ORDERS"); len(copies)+len(problems) != 0 || s.Name() != "brms" {
-		t.Errorf("%v, %v", copies, problems)
+	assertErrorIs(t, err, ErrExternal)
+	if copies, errs := listAll(s, "ORDERS"); len(copies)+len(errs) != 0 || s.Name() != "brms" {
+		t.Errorf("%v, %v", copies, errs)
 	}
 }

@@ -7,48 +7,199 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/gofrs/flock"
 )
 
-// How long a folder is waited for that another process has, where the context
-// sets no time, and how often it is tried. Who has it is alive and saving: the
-// system releases the lock of a process that ends.
+// lockTimeout applies if the context has no deadline. It is long because the holder must
+// be a live process: the operating system releases the lock when a process exits.
 const (
-	patience = 10 * time.Minute
-	retry    = 50 * time.Millisecond
+	lockTimeout       = 10 * time.Minute
+	lockRetryInterval = 50 * time.Millisecond
 )
 
-// locker gives the folder of a queue manager to one writer at a time, over all
-// processes. Readers need no lock: what they see is whole at any moment.
-type locker func(ctx context.Context, folder string) (release func() error, err error)
+// lockFunc locks a queue manager's directory against writers in other processes. Readers
+// need no lock, because files are replaced atomically.
+type lockFunc func(ctx context.Context, dir string) (release func() error, err error)
 
-// lockIn locks by a file in the folder, which is there.
-func lockIn(root string) locker {
-	return func(ctx context.Context, folder string) (func() error, error) {
-		path := filepath.Join(root, folder, lockName)
+// fileLock returns a lockFunc that uses a lock file in the directory, which must exist.
+func fileLock(root string) lockFunc {
+	return func(ctx context.Context, dir string) (func() error, error) {
+		path := filepath.Join(root, dir, lockName)
 		info, err := os.Lstat(path)
 		if err == nil && !info.Mode().IsRegular() {
-			return nil, fmt.Errorf("%s: %w", path, ErrLink)
+			return nil, fmt.Errorf("%s: %w", path, ErrIrregularFile)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("locking %s: %w", path, err)
 		}
-		waiting, cancel := ctx, context.CancelFunc(func() {})
-		if _, bounded := ctx.Deadline(); !bounded {
-			waiting, cancel = context.WithTimeout(ctx, patience)
+		waitCtx, cancel := ctx, context.CancelFunc(func() {})
+		if _, hasDeadline := ctx.Deadline(); !hasDeadline {
+			waitCtx, cancel = context.WithTimeout(ctx, lockTimeout)
 		}
 		defer cancel()
 		lock := flock.New(path, flock.SetPermissions(0o600))
-		_, err = lock.TryLockContext(waiting, retry)
+		_, err = lock.TryLockContext(waitCtx, lockRetryInterval)
 		switch {
 		case err == nil:
 			return lock.Unlock, nil
-		case errors.Is(waiting.Err(), context.DeadlineExceeded):
+		case errors.Is(waitCtx.Err(), context.DeadlineExceeded):
 			return nil, fmt.Errorf("locking %s: %w: %w", path, ErrBusy, err)
 		default:
 			return nil, fmt.Errorf("locking %s: %w", path, err)
 		}
+	}
+}
+
+// maxShareTime is how long new goroutines may join a held directory lock. Later ones wait
+// until it is released, and a little longer, so that another process can acquire it.
+const maxShareTime = time.Minute
+
+// lockManager shares each directory lock among the goroutines of this process and adds a
+// lock per segment. Several segments of a queue manager can then be written at once, each
+// by one goroutine.
+type lockManager struct {
+	lock      lockFunc
+	shareTime time.Duration
+
+	mu   sync.Mutex
+	held map[string]*dirLock
+}
+
+func newLockManager(lock lockFunc) *lockManager {
+	return &lockManager{lock: lock, shareTime: maxShareTime, held: map[string]*dirLock{}}
+}
+
+// dirLock is a directory lock that this process holds or is acquiring.
+type dirLock struct {
+	users        int
+	joinDeadline time.Time
+	ready        chan struct{} // closed when acquisition has succeeded or failed
+	failed       bool          // set before ready is closed
+	release      func() error
+	released     chan struct{}            // closed on release
+	busy         map[string]chan struct{} // locked segment names; each channel is closed on unlock
+}
+
+// acquire locks name in dir against all other goroutines and processes. The goroutine
+// that acquires the directory lock calls prepare before any other can proceed.
+func (m *lockManager) acquire(ctx context.Context, dir, name string, prepare func() error) (unlock func() error, err error) {
+	lock, err := m.join(ctx, dir, prepare)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.lockName(ctx, lock, name); err != nil {
+		return nil, errors.Join(err, m.leave(dir, lock))
+	}
+	return func() error {
+		m.mu.Lock()
+		close(lock.busy[name])
+		delete(lock.busy, name)
+		m.mu.Unlock()
+		return m.leave(dir, lock)
+	}, nil
+}
+
+// join adds the caller to the users of a directory lock, acquiring it if necessary.
+func (m *lockManager) join(ctx context.Context, dir string, prepare func() error) (*dirLock, error) {
+	for {
+		m.mu.Lock()
+		lock, first := m.held[dir], false
+		if lock == nil {
+			lock, first = &dirLock{ready: make(chan struct{}), released: make(chan struct{}), busy: map[string]chan struct{}{}}, true
+			m.held[dir] = lock
+			lock.joinDeadline = time.Now().Add(m.shareTime)
+		}
+		joined := first || lock.users > 0 && time.Now().Before(lock.joinDeadline)
+		if joined {
+			lock.users++
+		}
+		m.mu.Unlock()
+		switch {
+		case first:
+			return lock, m.lockDir(ctx, dir, lock, prepare)
+		case !joined:
+			if err := await(ctx, lock.released); err != nil {
+				return nil, err
+			}
+			if err := sleep(ctx, 2*lockRetryInterval); err != nil {
+				return nil, err
+			}
+		default:
+			if err := await(ctx, lock.ready); err != nil {
+				return nil, errors.Join(err, m.leave(dir, lock))
+			}
+			if !lock.failed {
+				return lock, nil
+			}
+			// Retry: the other goroutine's context may have been canceled.
+		}
+	}
+}
+
+// lockDir acquires the directory lock for this process and calls prepare.
+func (m *lockManager) lockDir(ctx context.Context, dir string, lock *dirLock, prepare func() error) error {
+	release, err := m.lock(ctx, dir)
+	if err == nil {
+		if err = prepare(); err != nil {
+			err = errors.Join(err, release())
+		}
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	lock.release, lock.failed = release, err != nil
+	if lock.failed {
+		delete(m.held, dir)
+		close(lock.released)
+	}
+	lock.joinDeadline = time.Now().Add(m.shareTime)
+	close(lock.ready)
+	return err
+}
+
+// leave releases the directory lock when its last user leaves.
+func (m *lockManager) leave(dir string, lock *dirLock) error {
+	m.mu.Lock()
+	lock.users--
+	last := lock.users == 0 && !lock.failed // users includes the goroutine that acquired the lock
+	m.mu.Unlock()
+	if !last {
+		return nil
+	}
+	err := lock.release()
+	m.mu.Lock()
+	delete(m.held, dir)
+	m.mu.Unlock()
+	close(lock.released)
+	return err
+}
+
+// lockName waits until name is free and locks it.
+func (m *lockManager) lockName(ctx context.Context, lock *dirLock, name string) error {
+	for {
+		m.mu.Lock()
+		busy, taken := lock.busy[name]
+		if !taken {
+			lock.busy[name] = make(chan struct{})
+		}
+		m.mu.Unlock()
+		if !taken {
+			return nil
+		}
+		if err := await(ctx, busy); err != nil {
+			return err
+		}
+	}
+}
+
+// await waits for a channel to be closed.
+func await(ctx context.Context, closed <-chan struct{}) error {
+	select {
+	case <-closed:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 }

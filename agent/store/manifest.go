@@ -16,112 +16,113 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Schema is the version of a manifest as it is written. Fields may be added to
-// v1; none is renamed or removed.
+// Schema is the manifest format version. Fields may be added to v1, but not renamed or
+// removed.
 const Schema = "mqhk.manifest/v1"
 
-// errSchema says that a manifest was written by another version of mqhk. It is
-// not written over.
-var errSchema = errors.New("of another version")
+// errSchema reports a manifest written by another version of mqhk. Such a manifest is
+// never overwritten.
+var errSchema = errors.New("unsupported version")
 
-// longestManifest is the longest manifest, in bytes, that is read.
-const longestManifest = 1 << 20
+const maxManifestBytes = 1 << 20
 
-// Encoding says how the content of a copy is kept.
+// Encoding is the compression format of a copy.
 type Encoding string
 
-// The encodings. Bytes and SHA256 of a manifest are always those of the
-// content, so that `zstd -dc FILE | sha256sum` checks a copy without mqhk.
+// Encodings. A manifest's Bytes and SHA256 always describe the uncompressed content, so
+// `zstd -dc FILE | sha256sum` verifies a copy without mqhk.
 const (
-	AsIs Encoding = ""
-	Zstd Encoding = "zstd"
+	Uncompressed Encoding = ""
+	Zstd         Encoding = "zstd"
 )
 
-// Manifest says of one copy what it is of and how to know it again.
+// Manifest describes one copy: the segment it holds and how to verify it. See [Metadata]
+// for the fields that describe the segment.
 type Manifest struct {
-	QueueManager string    `json:"queue_manager"`
-	Library      string    `json:"library,omitempty"`
-	Segment      string    `json:"segment"`
-	Opened       string    `json:"opened,omitempty"` // attach and detach time, as the system's clock showed them
-	Closed       string    `json:"closed,omitempty"`
-	First        string    `json:"first,omitempty"` // first and last entry, as the platform numbers them
-	Last         string    `json:"last,omitempty"`
-	Incarnation  string    `json:"incarnation,omitempty"` // what the log belonged to; empty: not known
-	Mode         string    `json:"mode,omitempty"`        // of the segment's file: 0660
-	Owner        string    `json:"owner,omitempty"`       // its user and its group, by name
-	Group        string    `json:"group,omitempty"`
-	Form         Form      `json:"form"`
-	Encoding     Encoding  `json:"encoding,omitempty"`
-	Bytes        int64     `json:"bytes"`                   // of the content
-	SHA256       string    `json:"sha256"`                  // of the content
-	StoredBytes  int64     `json:"stored_bytes"`            // of the file that holds it; 0: it is kept elsewhere
-	FrameBytes   int64     `json:"frame_bytes,omitempty"`   // of the content in each frame but the last; 0: it is one stream
-	StoredCRC32C string    `json:"stored_crc32c,omitempty"` // of the file, where it has frames
-	Origin       string    `json:"origin,omitempty"`
-	Marks        []Mark    `json:"marks,omitempty"`
-	Run          string    `json:"run,omitempty"`
-	Made         time.Time `json:"made"` // when the copy was verified for the first time, on this machine's clock
-	Damage       *Damage   `json:"damage,omitempty"`
+	QueueManager                                         string   `json:"queue_manager"`
+	Library                                              string   `json:"library,omitempty"`
+	Segment                                              string   `json:"segment"`
+	Opened                                               string   `json:"opened,omitempty"`
+	Closed                                               string   `json:"closed,omitempty"`
+	First                                                string   `json:"first,omitempty"`
+	Last                                                 string   `json:"last,omitempty"`
+	Incarnation                                          string   `json:"incarnation,omitempty"`
+	Mode                                                 string   `json:"mode,omitempty"`
+	Owner                                                string   `json:"owner,omitempty"`
+	Group                                                string   `json:"group,omitempty"`
+	Form                                                 Form     `json:"form"`
+	Encoding                                             Encoding `json:"encoding,omitempty"`
+	Bytes                                                int64    `json:"bytes"`                   // size of the uncompressed content
+	SHA256                                               string   `json:"sha256"`                  // digest of the uncompressed content
+	StoredBytes                                          int64    `json:"stored_bytes"`            // size of the content file; 0 for other backends
+	FrameBytes                                           int64    `json:"frame_bytes,omitempty"`   // uncompressed frame size; 0 if not framed
+	StoredCRC32C                                         string   `json:"stored_crc32c,omitempty"` // checksum of a framed content file
+	Origin                                               string   `json:"origin,omitempty"`
+	Marks/*rename:Marks:RecoveryPoints*/ []RecoveryPoint          `json:"marks,omitempty"`
+	Run                                                  string                 `json:"run,omitempty"`
+	Made/*rename:Made:Created*/ time.Time                         `json:"made"` // by the agent's clock
+	Damage                                               *Damage                `json:"damage,omitempty"`
 }
 
-// Damage says that a copy was read later and was not what had been saved.
+// Damage records that a copy failed verification.
 type Damage struct {
-	Found time.Time `json:"found"`
-	Why   string    `json:"why"`
+	Detected time.Time `json:"found"`
+	Reason   string    `json:"why"`
 }
 
-// envelope is a manifest as it stands in a file. The digest is that of the
-// manifest without white space: one that was cut or changed is not read, and
-// fields that a later version adds are covered by it.
+// envelope is the format of a manifest file. SHA256 is the digest of the compacted
+// manifest JSON. It detects truncation and modification, and covers fields added by later
+// versions.
 type envelope struct {
 	Schema   string          `json:"schema"`
 	Manifest json.RawMessage `json:"manifest"`
 	SHA256   string          `json:"sha256"`
 }
 
-// ID gives the name of the segment.
+// ID returns the ID of the segment.
 func (m Manifest) ID() recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: m.QueueManager, Library: m.Library, Name: m.Segment}
 }
 
-// copyIn gives the manifest as core/recovery knows it.
-func (m Manifest) copyIn(store string, verified bool) recovery.Copy {
+// toCopy converts m to a copy in the named store.
+func (m Manifest) toCopy(store string, verified bool) recovery.Copy {
 	return recovery.Copy{
 		Segment: m.ID(), Store: store, Opened: m.Opened, Closed: m.Closed, From: m.First, To: m.Last,
 		Bytes: m.Bytes, SHA256: m.SHA256, Incarnation: m.Incarnation, Verified: verified && m.Damage == nil,
 	}
 }
 
-// newManifest begins a manifest with what is known before the content is read.
-func newManifest(segment recovery.Segment, facts Facts, now time.Time) (Manifest, error) {
+// newManifest returns a manifest with the fields that are known before the content is
+// read.
+func newManifest(segment recovery.Segment, meta Facts, now time.Time) (Manifest, error) {
 	m := Manifest{
 		QueueManager: segment.ID.QueueManager, Library: segment.ID.Library, Segment: segment.ID.Name,
-		Opened: facts.Opened, Closed: facts.Closed, First: facts.First, Last: facts.Last,
-		Incarnation: facts.Incarnation, Mode: facts.Mode, Owner: facts.Owner, Group: facts.Group,
-		Form: facts.Form, Origin: facts.Origin, Marks: facts.Marks, Run: facts.Run, Made: now.UTC().Round(0),
+		Opened: meta.Opened, Closed: meta.Closed, First: meta.First, Last: meta.Last,
+		Incarnation: meta.Incarnation, Mode: meta.Mode, Owner: meta.Owner, Group: meta.Group,
+		Form: meta.Form, Origin: meta.Origin, Marks: meta.Marks, Run: meta.Run, Made: now.UTC().Round(0),
 	}
 	switch {
 	case segment.State == recovery.Current:
-		return m, fmt.Errorf("%w: it is being written", ErrSegment)
+		return m, fmt.Errorf("%w: it is still being written", ErrInvalidSegment)
 	case segment.State == recovery.Reuse:
-		return m, fmt.Errorf("%w: it waits to be used again, and holds nothing", ErrSegment)
+		return m, fmt.Errorf("%w: it is awaiting reuse and contains no log records", ErrInvalidSegment)
 	case m.Library == "" && m.Opened == "" && m.Closed == "" && !extentName.MatchString(m.Segment):
-		return m, fmt.Errorf("%w: %q is no log extent, which is S and seven digits and .LOG", ErrSegment, m.Segment)
+		return m, fmt.Errorf("%w: %q is not a log extent name (Snnnnnnn.LOG)", ErrInvalidSegment, m.Segment)
 	}
-	return m, m.checkFacts()
+	return m, m.validateMetadata()
 }
 
-// extentName is what a log extent is called that may hold log records. An
-// extent that waits for reuse begins with R; the log control file and others
-// lie beside (case 13). What has neither library nor times is an extent.
+// extentName matches extents that can contain log records. It excludes extents awaiting
+// reuse, which begin with R, and other files such as the log control file. A segment
+// without a library or times must be an extent.
 var extentName = regexp.MustCompile(`^S[0-9]{7}\.LOG$`)
 
-// checkFacts refuses what can't be kept or could not be found again. A segment
-// with an attach time and no detach time may be attached still: a copy of it
-// would be partial (reference IBM i, trap 16).
-func (m Manifest) checkFacts() error {
+// validateMetadata rejects a segment that cannot be stored or looked up again. A receiver
+// with an attach time but no detach time may still be attached, so its copy would be
+// partial.
+func (m Manifest) validateMetadata() error {
 	err := cmp.Or(checkName("queue manager", m.QueueManager), checkName("library", m.Library), checkName("segment", m.Segment),
-		checkName("first entry", m.First), checkName("last entry", m.Last), checkText("incarnation", m.Incarnation, longestIncarnation),
+		checkName("first entry", m.First), checkName("last entry", m.Last), checkText("incarnation", m.Incarnation, maxIncarnationLen),
 		checkName("mode", m.Mode), checkName("owner", m.Owner), checkName("group", m.Group))
 	opened, errOpened := mq.ParseStamp(m.Opened)
 	closed, errClosed := mq.ParseStamp(m.Closed)
@@ -129,38 +130,38 @@ func (m Manifest) checkFacts() error {
 	case err != nil:
 		return err
 	case m.QueueManager == "" || m.Segment == "":
-		return fmt.Errorf("%w: it has no name, or is of no queue manager", ErrSegment)
+		return fmt.Errorf("%w: the segment or queue manager name is empty", ErrInvalidSegment)
 	case errOpened != nil || errClosed != nil:
-		return fmt.Errorf("%w: attach or detach time: %w", ErrSegment, errors.Join(errOpened, errClosed))
+		return fmt.Errorf("%w: attach or detach time: %w", ErrInvalidSegment, errors.Join(errOpened, errClosed))
 	case opened.IsZero() != closed.IsZero():
-		return fmt.Errorf("%w: it is not known when it was attached and detached: %q to %q", ErrSegment, m.Opened, m.Closed)
+		return fmt.Errorf("%w: the attach or detach time is missing: %q to %q", ErrInvalidSegment, m.Opened, m.Closed)
 	case m.Form != Plain && m.Form != SaveFile:
-		return fmt.Errorf("%w: form %q is none of %s, %s", ErrSegment, m.Form, Plain, SaveFile)
+		return fmt.Errorf("%w: form %q is not %s or %s", ErrInvalidSegment, m.Form, Plain, SaveFile)
 	}
 	return nil
 }
 
 var crc32c = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
-// check refuses a manifest that does not describe a whole copy.
-func (m Manifest) check() error {
+// validate checks that m describes a complete copy.
+func (m Manifest) validate() error {
 	digest, err := hex.DecodeString(m.SHA256)
 	switch {
 	case err != nil || len(digest) != sha256.Size || m.SHA256 != strings.ToLower(m.SHA256):
-		return fmt.Errorf("%q is no SHA-256 in lower-case hexadecimal digits", m.SHA256)
+		return fmt.Errorf("invalid SHA-256 %q: want lower-case hex digits", m.SHA256)
 	case m.Bytes <= 0 || m.StoredBytes < 0:
-		return fmt.Errorf("%d bytes in a file of %d are no content", m.Bytes, m.StoredBytes)
-	case m.Encoding != AsIs && m.Encoding != Zstd:
-		return fmt.Errorf("encoding %q is not known", m.Encoding)
+		return fmt.Errorf("invalid size: %d bytes, stored as %d", m.Bytes, m.StoredBytes)
+	case m.Encoding != Uncompressed && m.Encoding != Zstd:
+		return fmt.Errorf("unknown encoding %q", m.Encoding)
 	case m.FrameBytes < 0 || m.FrameBytes > frameBytes || m.FrameBytes > 0 && m.Encoding != Zstd:
-		return fmt.Errorf("frames of %d bytes in encoding %q are not known", m.FrameBytes, m.Encoding)
+		return fmt.Errorf("unsupported frame size %d for encoding %q", m.FrameBytes, m.Encoding)
 	case m.FrameBytes > 0 && !crc32c.MatchString(m.StoredCRC32C):
-		return fmt.Errorf("%q is no CRC-32C in lower-case hexadecimal digits", m.StoredCRC32C)
+		return fmt.Errorf("invalid CRC-32C %q: want lower-case hex digits", m.StoredCRC32C)
 	}
-	return m.checkFacts()
+	return m.validateMetadata()
 }
 
-// encode writes the manifest as a file.
+// encode returns the contents of the manifest file.
 func (m Manifest) encode() ([]byte, error) {
 	raw, err := json.Marshal(m)
 	if err != nil {
@@ -173,8 +174,8 @@ func (m Manifest) encode() ([]byte, error) {
 	return append(text, '\n'), nil
 }
 
-// readManifest reads a manifest. An error wraps ErrManifest.
-func readManifest(text []byte) (Manifest, error) {
+// parseManifest parses and validates a manifest file. Errors wrap ErrBadManifest.
+func parseManifest(text []byte) (Manifest, error) {
 	var e envelope
 	if err := json.Unmarshal(text, &e); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrManifest, err)
@@ -187,13 +188,13 @@ func readManifest(text []byte) (Manifest, error) {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
 	if digestOf(raw.Bytes()) != e.SHA256 {
-		return Manifest{}, fmt.Errorf("%w: it was changed after it was written", ErrManifest)
+		return Manifest{}, fmt.Errorf("%w: checksum mismatch", ErrManifest)
 	}
 	var m Manifest
 	if err := json.Unmarshal(raw.Bytes(), &m); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
-	if err := m.check(); err != nil {
+	if err := m.validate(); err != nil {
 		return Manifest{}, fmt.Errorf("%w: %w", ErrManifest, err)
 	}
 	return m, nil

@@ -16,49 +16,49 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// model is what a store should hold.
+// model is the expected state of a store.
 type model struct {
-	files *crashtest.Disk
-	store *Repository
-	kept  map[string]kept // by segment and attach time
+	files  *crashtest.Disk
+	store  *Repository
+	copies map[string]modelCopy // by segment and attach time
 
 	compress bool
 }
 
-type kept struct {
-	copy    recovery.Copy
-	content []byte
-	damaged bool
-	found   bool // the damage
+type modelCopy struct {
+	copy     recovery.Copy
+	content  []byte
+	damaged  bool
+	detected bool // Verify has seen the damage
 }
 
 func (m *model) put(t *rapid.T) {
 	name := rapid.SampledFrom([]string{"AMQA000001", "AMQA000002", "amqa000001"}).Draw(t, "name")
-	f := facts()
+	f := testMetadata()
 	f.Opened = fmt.Sprintf("2026-05-27-%02d.00.00.000000", rapid.IntRange(1, 2).Draw(t, "hour"))
-	content := someBytes(uint64(rapid.IntRange(0, 1).Draw(t, "content")), 2000)
+	content := randomBytes(uint64(rapid.IntRange(0, 1).Draw(t, "content")), 2000)
 	key := name + f.Opened
 	c, err := m.store.Put(t.Context(), receiver(name), f, bytes.NewReader(content))
-	was, there := m.kept[key]
-	if there && !was.damaged && !bytes.Equal(was.content, content) {
-		mustBe(t, err, ErrDiffers)
+	existing, ok := m.copies[key]
+	if ok && !existing.damaged && !bytes.Equal(existing.content, content) {
+		requireErrorIs(t, err, ErrConflict)
 		return
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.kept[key] = kept{copy: c, content: content}
+	m.copies[key] = modelCopy{copy: c, content: content}
 }
 
-// damage changes a byte of a content that the disk holds.
+// damage flips a bit in the content of a copy.
 func (m *model) damage(t *rapid.T) {
-	if len(m.kept) == 0 {
-		t.Skip("nothing is there")
+	if len(m.copies) == 0 {
+		t.Skip("the store is empty")
 	}
-	key := rapid.SampledFrom(slices.Sorted(maps.Keys(m.kept))).Draw(t, "which")
-	k := m.kept[key]
+	key := rapid.SampledFrom(slices.Sorted(maps.Keys(m.copies))).Draw(t, "which")
+	k := m.copies[key]
 	if k.damaged {
-		t.Skip("it would be whole again")
+		t.Skip("a second flip would undo the damage")
 	}
 	manifest, err := m.store.find(identityOf(k.copy))
 	if err != nil {
@@ -68,67 +68,66 @@ func (m *model) damage(t *rapid.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.files.Put(manifest.contentPath(), flip(b))
-	k.damaged, k.found = true, false
-	m.kept[key] = k
+	m.files.Put(manifest.contentPath(), flipBit(b))
+	k.damaged, k.detected = true, false
+	m.copies[key] = k
 }
 
 func (m *model) verify(t *rapid.T) {
-	for _, key := range slices.Sorted(maps.Keys(m.kept)) {
-		k := m.kept[key]
+	for _, key := range slices.Sorted(maps.Keys(m.copies)) {
+		k := m.copies[key]
 		err := m.store.Verify(t.Context(), k.copy)
 		if k.damaged {
-			mustBe(t, err, ErrDamaged)
+			requireErrorIs(t, err, ErrDamaged)
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		k.found = k.damaged
-		m.kept[key] = k
+		k.detected = k.damaged
+		m.copies[key] = k
 	}
 }
 
-// remove takes a copy away, damaged or not.
 func (m *model) remove(t *rapid.T) {
-	if len(m.kept) == 0 {
-		t.Skip("nothing is there")
+	if len(m.copies) == 0 {
+		t.Skip("the store is empty")
 	}
-	key := rapid.SampledFrom(slices.Sorted(maps.Keys(m.kept))).Draw(t, "which")
-	if err := m.store.Remove(t.Context(), m.kept[key].copy); err != nil {
+	key := rapid.SampledFrom(slices.Sorted(maps.Keys(m.copies))).Draw(t, "which")
+	if err := m.store.Remove(t.Context(), m.copies[key].copy); err != nil {
 		t.Fatal(err)
 	}
-	delete(m.kept, key)
+	delete(m.copies, key)
 }
 
-// crash loses what is not durable: nothing of what the store said.
+// crash discards unsynced writes, which must not affect the model.
 func (m *model) crash(t *rapid.T) {
-	crashes(m.files, rapid.IntRange(0, 1000).Draw(t, "seed"))
-	m.store = onDisk(m.files, m.compress)
+	crashDisk(m.files, rapid.IntRange(0, 1000).Draw(t, "seed"))
+	m.store = newStoreOn(m.files, m.compress)
 }
 
 // check compares the list with the model.
 func (m *model) check(t *rapid.T) {
-	copies, problems := listed(m.store, "ORDERS")
-	if len(copies) != len(m.kept) || len(problems) != 0 {
-		t.Fatalf("%d copies of %d, %v", len(copies), len(m.kept), problems)
+	copies, errs := listAll(m.store, "ORDERS")
+	if len(copies) != len(m.copies) || len(errs) != 0 {
+		t.Fatalf("%d copies of %d, %v", len(copies), len(m.copies), errs)
 	}
 	for _, c := range copies {
-		want := m.kept[c.Segment.Name+c.Opened]
-		if c.Verified == want.found || c.SHA256 != digestOf(want.content) {
+		want := m.copies[c.Segment.Name+c.Opened]
+		if c.Verified == want.detected || c.SHA256 != digestOf(want.content) {
 			t.Fatalf("%+v, want %+v", c, want)
 		}
-		got, err := restored(m.store, c)
+		got, err := readCopy(m.store, c)
 		if want.damaged {
-			mustBe(t, err, ErrDamaged)
+			requireErrorIs(t, err, ErrDamaged)
 		} else if err != nil || !bytes.Equal(got, want.content) {
 			t.Fatalf("restored %d bytes, %v", len(got), err)
 		}
 	}
-	if names, err := m.files.List("ORDERS.qm"); err != nil || len(names) != 2*len(m.kept) || strings.Contains(fmt.Sprint(names), partSuffix) {
+	if names, err := m.files.List("ORDERS.qm"); err != nil || len(names) != 2*len(m.copies) || strings.Contains(fmt.Sprint(names), tempSuffix) {
 		t.Fatalf("left %v, %v", names, err)
 	}
 }
 
-func mustBe(t *rapid.T, err, want error) {
+func requireErrorIs(t *rapid.T, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
 		t.Fatalf("got %v, want %v", err, want)
@@ -138,8 +137,8 @@ func mustBe(t *rapid.T, err, want error) {
 func TestModel(t *testing.T) {
 	testrun.Checks(t, 15, 300)
 	rapid.Check(t, func(t *rapid.T) {
-		m := &model{files: crashtest.New(), kept: map[string]kept{}, compress: rapid.Bool().Draw(t, "compress")}
-		m.store = onDisk(m.files, m.compress)
+		m := &model{files: crashtest.New(), copies: map[string]modelCopy{}, compress: rapid.Bool().Draw(t, "compress")}
+		m.store = newStoreOn(m.files, m.compress)
 		t.Repeat(map[string]func(*rapid.T){"put": m.put, "damage": m.damage, "verify": m.verify, "remove": m.remove, "crash": m.crash, "": m.check})
 	})
 }

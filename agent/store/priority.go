@@ -1,23 +1,23 @@
 package store
 
-// start does something in a goroutine of its own: gently, on a thread of low
-// priority, so that a queue manager on this machine goes first. A thread may not
-// raise its priority again, so it ends with the goroutine.
-func start(gently bool, do func()) {
+// goWithPriority runs fn in a new goroutine. If lowPriority is set, it runs on a
+// low-priority thread, so that a local queue manager takes precedence. A thread cannot
+// raise its priority again, so it exits with the goroutine.
+func goWithPriority(lowPriority bool, fn func()) {
 	go func() {
-		if gently {
+		if lowPriority {
 			lowerPriority()
 		}
-		do()
+		fn()
 	}()
 }
 
-// gentle does something at low priority, when it is to be, and waits for it.
-func gentle(gently bool, do func() error) error {
-	if !gently {
-		return do()
+// runWithPriority runs fn, at low priority if requested, and waits for it.
+func runWithPriority(lowPriority bool, fn func() error) error {
+	if !lowPriority {
+		return fn()
 	}
 	done := make(chan error, 1)
-	start(true, func() { done <- do() })
+	goWithPriority(true, func() { done <- fn() })
 	return <-done
 }

@@ -6,22 +6,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// How low: a processor that is busy gives such a thread about a tenth of what
-// another gets (setpriority(2)), and a disk serves it when nobody else asks
-// (ioprio_set(2), class idle; schedulers without classes pass it over).
+// At nice 10 a thread gets about a tenth of a normal thread's share of a busy CPU
+// (setpriority(2)). In the idle I/O class it is served only when the disk is otherwise
+// idle; schedulers without classes ignore this (ioprio_set(2)).
 const (
 	lowNice       = 10
-	ioprioProcess = 1 // with number 0: the calling thread
+	ioprioProcess = 1 // IOPRIO_WHO_PROCESS; ID 0 is the calling thread
 	ioprioIdle    = 3 << 13
 )
 
-// lowerPriority ties the goroutine to its thread and lowers that. The thread
-// ends with the goroutine, which never lets it go. Where the system refuses,
-// the priority stays: the copy is no less true.
+// lowerPriority locks the goroutine to its thread and lowers the thread's priority. It
+// never unlocks, so the thread exits with the goroutine. Errors are ignored because
+// priority does not affect correctness.
 func lowerPriority() {
 	runtime.LockOSThread()
-	// getpriority gives 20-nice; a process that was started lower stays there.
-	if now, err := unix.Getpriority(unix.PRIO_PROCESS, 0); err == nil && 20-now < lowNice {
+	// getpriority returns 20-nice. Keep a priority that is already lower.
+	if priority, err := unix.Getpriority(unix.PRIO_PROCESS, 0); err == nil && 20-priority < lowNice {
 		_ = unix.Setpriority(unix.PRIO_PROCESS, 0, lowNice)
 	}
 	_, _, _ = unix.Syscall(unix.SYS_IOPRIO_SET, ioprioProcess, 0, ioprioIdle)

@@ -7,30 +7,28 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// priority gives the nice value and the class of input and output of the
-// calling thread.
-func priority(t *testing.T) (nice int, class uintptr) {
+// threadPriority returns the nice value and I/O class of the calling thread.
+func threadPriority(t *testing.T) (nice int, class uintptr) {
 	t.Helper()
-	now, err := unix.Getpriority(unix.PRIO_PROCESS, 0)
+	priority, err := unix.Getpriority(unix.PRIO_PROCESS, 0)
 	if err != nil {
 		t.Error(err)
 	}
 	io, _, errno := unix.Syscall(unix.SYS_IOPRIO_GET, ioprioProcess, 0, 0)
 	if errno != 0 {
-		t.Skip("this system has no such priorities")
+		t.Skip("I/O priorities are not supported")
 	}
-	return 20 - now, io >> 13
+	return 20 - priority, io >> 13
 }
 
-// What reads a log of this machine has a low priority, and nothing else has:
-// neither the caller nor what runs later on the same processors.
+// Low priority affects neither the caller nor goroutines that run later.
 func TestLowPriority(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	before, class := priority(t)
+	before, class := threadPriority(t)
 	for range 20 {
-		err := gentle(true, func() error {
-			if nice, class := priority(t); nice < lowNice || class != 3 {
+		err := runWithPriority(true, func() error {
+			if nice, class := threadPriority(t); nice < lowNice || class != 3 {
 				t.Errorf("nice %d, class %d", nice, class)
 			}
 			return nil
@@ -39,38 +37,37 @@ func TestLowPriority(t *testing.T) {
 			t.Fatal(err)
 		}
 		done := make(chan struct{})
-		start(false, func() {
+		goWithPriority(false, func() {
 			defer close(done)
-			if nice, _ := priority(t); nice != before {
-				t.Errorf("nice %d is left behind", nice)
+			if nice, _ := threadPriority(t); nice != before {
+				t.Errorf("a later goroutine has nice %d", nice)
 			}
 		})
 		<-done
 	}
-	if nice, now := priority(t); nice != before || now != class {
-		t.Errorf("the caller has nice %d, class %d", nice, now)
+	if nice, classAfter := threadPriority(t); nice != before || classAfter != class {
+		t.Errorf("the caller has nice %d, class %d", nice, classAfter)
 	}
 }
 
-// A copy of a log on this machine is read gently, unless the store says that it
-// is not to be; one that is fetched from another machine is not.
-func TestWhoIsGentle(t *testing.T) {
+// Put reads only local logs at low priority, and not if FullSpeed is set.
+func TestPutPriority(t *testing.T) {
 	for name, test := range map[string]struct {
-		log  string
-		full bool
-		low  bool
-	}{"a log on this machine": {".", false, true}, "at full speed": {".", true, false}, "on another machine": {"", false, false}} {
+		log       string
+		fullSpeed bool
+		wantLow   bool
+	}{"local log": {".", false, true}, "full speed": {".", true, false}, "remote log": {"", false, false}} {
 		for _, compress := range []bool{false, true} {
-			d := newStore(t, func(s *Config) { s.FullSpeed, s.Compress = test.full, compress })
-			before, _ := priority(t)
-			from := readerFunc(func([]byte) (int, error) {
-				if nice, _ := priority(t); (nice >= lowNice && nice != before) != test.low {
+			repo := newStore(t, func(s *Config) { s.FullSpeed, s.Compress = test.fullSpeed, compress })
+			before, _ := threadPriority(t)
+			src := readerFunc(func([]byte) (int, error) {
+				if nice, _ := threadPriority(t); (nice >= lowNice && nice != before) != test.wantLow {
 					t.Errorf("%s: read with nice %d", name, nice)
 				}
 				return 0, errDone
 			})
-			_, err := d.Put(t.Context(), extent("S0000007.LOG"), Facts{Log: test.log}, from)
-			is(t, err, errDone)
+			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), Facts{Log: test.log}, src)
+			assertErrorIs(t, err, errDone)
 		}
 	}
 }

@@ -2,8 +2,7 @@
 
 package store
 
-// lowerPriority does nothing here. On AIX and macOS a nice value is that of the
-// process and not of a thread: what keeps the leases of the runs would be
-// lowered too. Start mqhk itself with nice(1), or START /LOW on Windows, and
-// give the store a rate.
+// lowerPriority does nothing on this platform. On AIX and macOS the nice value applies to
+// the whole process, so it would also delay lease renewal. Instead, start mqhk with
+// nice(1) or, on Windows, START /LOW, and set the store's rate.
 func lowerPriority() {}

@@ -2,31 +2,30 @@ package store
 
 import (
 	"context"
+	"errors"
 	"io"
 	"iter"
 
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Store keeps segments. Its methods may be called from several goroutines and
-// several processes at once.
+// Store holds copies of log segments. It is safe for concurrent use by goroutines and
+// processes.
 type Store interface {
-	// Name is what the policy calls the store; [recovery.Copy] carries it.
+	// Name returns the name of the store in the configuration.
 	Name() string
-	// Put keeps a segment that is read from content to its end. It returns
-	// when the copy is durable and was read back. A segment that is there
-	// already is not kept twice.
-	Put(ctx context.Context, segment recovery.Segment, facts Facts, content io.Reader) (recovery.Copy, error)
-	// Verify reads a copy whole and compares it with its manifest. What is
-	// found damaged is listed as not verified from then on.
+	// Put reads content to EOF and archives it. It returns once the copy is durable and
+	// verified. A segment that is already archived is not stored again.
+	Put(ctx context.Context, segment recovery.Segment, meta Facts, content io.Reader) (recovery.Copy, error)
+	// Verify reads a copy and compares it with its manifest. A damaged copy is listed as
+	// unverified from then on.
 	Verify(ctx context.Context, c recovery.Copy) error
-	// Open reads a copy as it was put. The read that would end it fails with
-	// ErrDamaged when it was not what the manifest says.
+	// Open returns the original content of a copy. The reader returns ErrDamaged instead
+	// of io.EOF if the content does not match the manifest.
 	Open(ctx context.Context, c recovery.Copy) (io.ReadCloser, error)
-	// List gives the copies of one queue manager; of all when none is named.
-	// A manifest that can't be read is an error in the sequence, after which
-	// the sequence goes on. A copy whose content is gone or known to be
-	// damaged is not verified.
+	// List yields the copies of queueManager, or all copies if it is empty. It yields an
+	// error for each unreadable manifest and continues. A copy whose content is missing
+	// or known to be damaged is listed as unverified.
 	List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error]
 	// Pruner returns the interface for pruning the store, or false if another
 	// product manages the retention of its copies. It is a method rather than a type
@@ -53,11 +52,11 @@ type Local interface {
 	CheckLog(logPath string) error
 }
 
-// Catalogue is a store with manifests: a [Directory] or a [Command].
-type Catalogue interface {
+// Catalog is a store with manifests, such as a [Repository].
+type Catalogue /*rename:Catalogue:Catalog*/ interface {
 	Store
-	// Entries is List with all that the manifests say, and with the reason
-	// why a copy is not verified.
+	// Entries is like List, but also yields each manifest and the reason a copy is
+	// unverified.
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
 	// CheckExists returns an error wrapping ErrMissing if the store has no
 	// directory for the queue manager or, if none is named, for any. The first
@@ -65,65 +64,128 @@ type Catalogue interface {
 	CheckExists(queueManager string) error
 }
 
-// Form says what the content of a copy is.
+// Form is the kind of content in a copy.
 type Form string
 
-// The forms.
+// Forms of content.
 const (
 	Plain    Form = "segment" // the bytes of the segment
 	SaveFile Form = "savf"    // an IBM i save file that holds the segment
 )
 
-// Facts is what a manifest says of a segment beside its name.
-type Facts struct {
-	// Opened and Closed are attach and detach time as the system's own clock
-	// showed them, in any form that core/observe reads. Empty where the
-	// platform has none; a segment with the first and without the second may
-	// still be written, and is refused.
+// Metadata describes a segment to be archived. Empty fields mean unknown unless noted.
+type Facts /*rename:Facts:Metadata*/ struct {
+	// Opened and Closed are the attach and detach times by the target's clock, in any
+	// format that mq.ParseStamp accepts. They are empty on platforms without them. A
+	// segment with only an attach time may still be in use and is rejected.
 	Opened, Closed string
-	// First and Last are the first and the last entry as the platform numbers
-	// them; empty: not known.
+	// First and Last are the first and last entry, in the platform's numbering.
 	First, Last string
-	// Incarnation says what the log belongs to, as recovery.Inventory has it:
-	// queue manager id, log start, path. Extents of one name are told apart by
-	// it; empty: not known.
+	// Incarnation identifies the instance of the log, as in recovery.Inventory: queue
+	// manager ID, log start and path. It distinguishes extents of the same name.
 	Incarnation string
-	// Mode, Owner and Group are those of the segment's file, as text, so that
-	// what is restored can be given the same; empty: not known.
+	// Mode (such as "0660"), Owner and Group describe the segment's file, so that a
+	// restore can reproduce them.
 	Mode, Owner, Group string
-	// Bytes is the exact length of the content; 0: not known. With it a read
-	// that ended early is noticed. The size that IBM i lists is not exact.
+	// Bytes is the exact size of the content, used to detect truncation. It must be 0 if
+	// the exact size is unknown; the size that IBM i lists is not exact.
 	Bytes int64
-	// Form says what is read; empty: Plain, or what the store is made for.
+	// Form is the kind of content. Empty means the store's default.
 	Form Form
-	// Origin says where the content was fetched from, for people: the save
-	// file LIBRARY/NAME, or a path.
+	// Origin is the source of the content, for display: a save file (LIBRARY/NAME) or a
+	// path.
 	Origin string
-	// Log is a path on this machine's file system of the log; empty: the log
-	// is on another machine. A log of this machine is read at low priority.
-	Log string
-	// Marks are the recovery points as they stood when the copy was made.
-	Marks []Mark
-	// Run is the run that made the copy.
+	// LogPath is a local path on the log's file system, or empty if the log is remote.
+	// Local logs are read at low priority.
+	Log/*rename:Log:LogPath*/ string
+	// RecoveryPoints are the recovery points at the time of the copy.
+	Marks/*rename:Marks:RecoveryPoints*/ []RecoveryPoint
+	// Run is the ID of the run that makes the copy.
 	Run string
 }
 
-// Mark is a recovery point at the moment of a copy.
-type Mark struct {
+// RecoveryPoint is a recovery point as recorded in a manifest.
+type RecoveryPoint struct {
 	Kind    string `json:"kind"`              // restart, media, published, ...
-	Segment string `json:"segment,omitempty"` // where MQ named one
-	Entry   string `json:"entry,omitempty"`   // the time of the oldest entry, as MQ gave it
-	Source  string `json:"source"`            // where to check it by hand
+	Segment string `json:"segment,omitempty"` // if MQ reported one
+	Entry   string `json:"entry,omitempty"`   // time of the oldest entry, as MQ reported it
+	Source  string `json:"source"`            // where an administrator can verify it
 }
 
-// MarksOf gives the recovery points among the needs of an inventory. Holds are
-// none.
-func MarksOf(needs []recovery.Need) []Mark {
-	var marks []Mark
+// RecoveryPoints returns the start of each required range other than holds.
+func MarksOf /*rename:MarksOf:RecoveryPoints*/ (needs []recovery.Need) []RecoveryPoint {
+	var points []RecoveryPoint
 	for _, need := range needs {
 		if need.Kind != recovery.Hold {
-			marks = append(marks, Mark{need.Kind.String(), need.Name, need.Entry, need.Source})
+			points = append(points, RecoveryPoint{need.Kind.String(), need.Name, need.Entry, need.Source})
 		}
 	}
-	return marks
+	return points
 }
+
+// Backend holds the content of copies on behalf of a [Repository], which holds
+// their manifests.
+type Backend interface {
+	// Write reads src to EOF, stores the data durably, verifies it, and sets the
+	// size and digest fields of m.
+	Write(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error
+	// Verify checks the stored content against m. It returns ErrDamaged on a
+	// mismatch.
+	Verify(ctx context.Context, m Manifest, lowPriority bool) error
+	// Open returns the original content, verified as by [NewVerifyingReader].
+	Open(ctx context.Context, m Manifest) (io.ReadCloser, error)
+	// Stat returns an error if the content is known to be missing or to have the
+	// wrong size. It does not read the content.
+	Stat(m Manifest) error
+	// RemoveStale removes content left over from earlier copies of the segment. It
+	// is called once m is durable.
+	RemoveStale(m Manifest) error
+	// CanRemove reports whether mqhk may remove copies. It is false if another
+	// product manages their retention.
+	CanRemove() bool
+}
+
+// WriteOptions are the options of [Backend.Write].
+type WriteOptions struct {
+	Size        int64 // expected size in bytes; 0 if unknown
+	LowPriority bool  // use low CPU and I/O priority
+}
+
+// ErrMissing reports that the directory of a store does not exist.
+var ErrMissing = errors.New("is missing")
+
+// Errors that describe a stored copy.
+var (
+	// ErrNotFound reports that the store has no manifest for the copy.
+	ErrNotFound = errors.New("the store has no such copy")
+	// ErrDamaged reports that the content is missing or does not match its manifest. The
+	// copy is unusable until the segment is archived again.
+	ErrDamaged = errors.New("the copy is damaged")
+	// ErrBadManifest reports that a manifest is invalid or has the wrong file name, so
+	// the segment it describes is unknown.
+	ErrManifest = /*rename:ErrManifest:ErrBadManifest*/ errors.New("the manifest is damaged")
+	// ErrConflict reports that the store has an intact copy of the same segment with
+	// different content.
+	ErrConflict = errors.New("the store has a copy of the same segment with different content")
+)
+
+// Errors for operations that a store rejects.
+var (
+	// ErrInvalidSegment reports invalid segment metadata or content, such as an invalid
+	// name, a missing detach time or no data.
+	ErrInvalidSegment = errors.New("the segment cannot be archived")
+	// ErrSameFilesystem reports that one failure could destroy both the store and the
+	// log.
+	ErrSameFilesystem = errors.New("the store is on the same file system as the log; move it or set same_filesystem = true")
+	// ErrInsecureMode reports that users other than the owner can access the store.
+	ErrInsecureMode = errors.New("the store is accessible to other users, but segments contain message data")
+	// ErrIrregularFile reports a symbolic link, device or other special file in the
+	// store.
+	ErrIrregularFile = errors.New("not a regular file or directory")
+	// ErrExternal is returned by the methods of an [External] store.
+	ErrExternal = errors.New("an external store holds no copies; the site saves the segments itself")
+	// ErrRemoveUnsupported reports that the site's archive product manages retention.
+	ErrRemoveUnsupported = errors.New("copies in this store are removed by the site's archive product, not by mqhk")
+	// ErrBusy reports a timeout waiting for the lock on a queue manager's directory.
+	ErrBusy = errors.New("another process is archiving segments of this queue manager")
+)

@@ -8,19 +8,18 @@ import (
 	"modernc.org/sqlite"
 )
 
-// DriverName is the name under which the SQLite of this platform stands with
-// database/sql.
+// DriverName is the database/sql driver used on this platform.
 const DriverName = "sqlite"
 
-// journalMode lets readers read while one process writes.
+// journalMode WAL allows reads while one process writes.
 const journalMode = "WAL"
 
-// resultCode gives the extended result code of SQLite (sqlite.org/rescode.html)
-// that lies under an error; 0: there is none.
+// resultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or
+// 0.
 func resultCode(err error) int {
-	var failed *sqlite.Error
-	if errors.As(err, &failed) {
-		return failed.Code()
+	var sqliteErr *sqlite.Error
+	if errors.As(err, &sqliteErr) {
+		return sqliteErr.Code()
 	}
 	return 0
 }

@@ -7,23 +7,22 @@ import (
 	_ "github.com/ncruces/go-sqlite3/driver" // registers itself with database/sql
 )
 
-// DriverName is the name under which the SQLite of this platform stands with
-// database/sql. The usual one does not build for AIX.
+// DriverName is the database/sql driver used on this platform. modernc.org/sqlite does
+// not build on AIX.
 const DriverName = "sqlite3"
 
-// journalMode is a rollback journal here: this SQLite shares no memory between
-// processes on AIX, without which its WAL would serve a single one. Readers
-// wait for the writer, and the writer for them. Its lock is a file beside the
-// ledger's (build tag sqlite3_dotlk); one that a process left which has ended
-// is taken away by the next.
+// journalMode is a rollback journal, because this driver has no shared memory on AIX,
+// which limits WAL mode to one process. Readers and the writer therefore block each
+// other. The lock is a file next to the database (build tag sqlite3_dotlk); a stale one
+// is removed by the next process.
 const journalMode = "DELETE"
 
-// resultCode gives the extended result code of SQLite (sqlite.org/rescode.html)
-// that lies under an error; 0: there is none.
+// resultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or
+// 0.
 func resultCode(err error) int {
-	var failed *sqlite3.Error
-	if errors.As(err, &failed) {
-		return int(failed.ExtendedCode())
+	var sqliteErr *sqlite3.Error
+	if errors.As(err, &sqliteErr) {
+		return int(sqliteErr.ExtendedCode())
 	}
 	return 0
 }

@@ -5,28 +5,30 @@ import (
 	"fmt"
 )
 
-// What can be wrong with a ledger's file. Each is found by errors.Is in the
-// errors of every function; their texts say what to do.
+// Database errors, for use with errors.Is. Their messages tell the user what to do.
 var (
-	ErrNotExist  = errors.New("there is no ledger here")
-	ErrBusy      = errors.New("another process keeps the ledger locked; see which mqhk is running, and try again when it has ended")
-	ErrFull      = errors.New("the ledger can't grow: its file system is full or a quota is reached; make room, nothing was recorded and nothing may be done before it is")
-	ErrReadOnly  = errors.New("the ledger can't be written; check the owner and the rights of its folder and of all files in it, and that the file system is mounted for writing")
-	ErrNotLedger = errors.New("the file is not a ledger of mqhk; move it away or name another state folder")
-	ErrCorrupt   = errors.New("the ledger's file is damaged; keep a copy, put back a saved one or begin with an empty folder: the first run on each target is then a plan")
+	ErrNotExist = errors.New("there is no ledger here")
+	ErrBusy     = errors.New("the ledger is locked by another process; check which mqhk is running and try again when it has finished")
+	ErrFull     = errors.New("the ledger's file system is full or a quota is reached; nothing was " +
+		"recorded, and mqhk makes no changes until you free some space")
+	ErrReadOnly = errors.New("the ledger is not writable; check the owner and permissions of its " +
+		"directory and files, and that the file system is mounted read-write")
+	ErrNotLedger = errors.New("the file is not an mqhk ledger; move it away or use another state directory")
+	ErrCorrupt   = errors.New("the ledger's file is corrupt; keep a copy, then restore a backup or start with an " +
+		"empty directory, in which case the first run on each target only plans")
 )
 
-// VersionError says that a later version of mqhk wrote the ledger.
+// VersionError reports a ledger written by a later version of mqhk.
 type VersionError struct {
-	Found, Supported int // schema version of the file, and the newest that this program knows
+	Found, Supported int // schema versions
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("the ledger has schema version %d, this mqhk knows up to %d; use the newer mqhk, a ledger does not go back", e.Found, e.Supported)
+	return fmt.Sprintf("the ledger has schema version %d, but this mqhk supports up to %d; "+
+		"use the newer mqhk, because a ledger cannot be downgraded", e.Found, e.Supported)
 }
 
-// The primary result codes of SQLite that a person can do something about
-// (sqlite.org/rescode.html).
+// SQLite result codes that a user can act on (sqlite.org/rescode.html).
 const (
 	sqlitePerm     = 3
 	sqliteBusy     = 5
@@ -42,8 +44,8 @@ const (
 	sqliteShmSize = 4874
 )
 
-// causes leads from a primary result code to what it means here.
-var causes = map[int]error{
+// errorsByCode maps primary result codes to errors.
+var errorsByCode = map[int]error{
 	sqlitePerm: ErrReadOnly, sqliteReadOnly: ErrReadOnly, sqliteCantOpen: ErrReadOnly,
 	sqliteBusy: ErrBusy, sqliteLocked: ErrBusy,
 	sqliteFull:    ErrFull,
@@ -51,13 +53,13 @@ var causes = map[int]error{
 	sqliteNotADB:  ErrNotLedger,
 }
 
-// Classify adds to an error of the database what it means and what to do.
+// Classify wraps a driver error with the matching error of this package, if any.
 func Classify(err error) error {
 	code := resultCode(err)
 	if code == sqliteShmOpen || code == sqliteShmSize {
 		code = sqliteFull
 	}
-	if cause, ok := causes[code&0xff]; ok && !errors.Is(err, cause) {
+	if cause, ok := errorsByCode[code&0xff]; ok && !errors.Is(err, cause) {
 		return fmt.Errorf("%w (%w)", cause, err)
 	}
 	return err

@@ -7,24 +7,23 @@ import (
 	"testing"
 )
 
-// Another user's ledger is not written, by root neither: what root leaves
-// there its owner can't write any more.
-func TestFolderOfAnotherUser(t *testing.T) {
+// Not even root may write another user's ledger.
+func TestOpenRejectsOtherOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can give a folder away")
+		t.Skip("only root can change the owner of a directory")
 	}
-	folder := filepath.Join(t.TempDir(), "state")
-	l, err := Open(t.Context(), folder, Options{}, insertRun)
+	dir := filepath.Join(t.TempDir(), "state")
+	db, err := Open(t.Context(), dir, Options{}, insertRun)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Close(); err != nil {
+	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chown(folder, 65534, 65534); err != nil {
+	if err := os.Chown(dir, 65534, 65534); err != nil {
 		t.Skip(err)
 	}
-	if _, err := Open(t.Context(), folder, Options{}, insertRun); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") {
+	if _, err := Open(t.Context(), dir, Options{}, insertRun); err == nil || !strings.Contains(err.Error(), "belongs to user 65534") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -6,18 +6,18 @@ import (
 	"fmt"
 )
 
-// applicationID marks the file as a ledger: "MQHK" in its header
-// (PRAGMA application_id).
+// applicationID is "MQHK" in ASCII. It marks the file as a ledger (PRAGMA
+// application_id).
 const applicationID = 0x4d51484b
 
-// migrations lead from each schema version to the next; the version of a file
-// (PRAGMA user_version) is how many it has been through. A line that was
-// released is never changed, only followed by another.
+// migrations[i] upgrades the schema from version i (PRAGMA user_version) to i+1. Never
+// change a released migration; append a new one.
 //
-// trail is the truth and is only ever added to; run, run_target and
-// open_intent are drawn from it, so that questions need not read all of it,
-// and Verify draws them again. lease and firing say who may run now; unneeded
-// and point, sample and sample_day are what runs saw.
+// The tables are:
+//   - trail: the append-only audit log, which is authoritative.
+//   - run, run_target, open_intent: indexes derived from the audit log.
+//   - lease, firing: current leases and the state of scheduled runs.
+//   - unneeded, point, sample, sample_day: observations.
 var migrations = []string{`
 CREATE TABLE trail (
 	seq    INTEGER PRIMARY KEY,
@@ -26,9 +26,9 @@ CREATE TABLE trail (
 	target TEXT    NOT NULL,
 	task   TEXT    NOT NULL,
 	run    TEXT    NOT NULL,
-	about  INTEGER NOT NULL, -- the row that this one ends or answers; 0: none
+	about  INTEGER NOT NULL, -- seq of the row that this one refers to, or 0
 	body   BLOB    NOT NULL,
-	sum    BLOB    NOT NULL  -- of this row and the sum of the one before
+	sum    BLOB    NOT NULL  -- SHA-256 of this row and the previous sum
 ) STRICT;
 CREATE INDEX trail_kind ON trail (kind, target, seq);
 CREATE UNIQUE INDEX trail_begin ON trail (run) WHERE kind = 'begin';
@@ -69,7 +69,7 @@ CREATE TABLE run (
 CREATE INDEX run_begun ON run (begun);
 CREATE TABLE run_target (
 	run      TEXT    NOT NULL,
-	place    INTEGER NOT NULL, -- in the record
+	place    INTEGER NOT NULL, -- index in the record
 	target   TEXT    NOT NULL,
 	task     TEXT    NOT NULL,
 	policy   TEXT    NOT NULL,
@@ -81,7 +81,7 @@ CREATE TABLE run_target (
 CREATE INDEX run_target_target ON run_target (target, task, run);
 
 CREATE TABLE open_intent (
-	id     INTEGER PRIMARY KEY, -- trail.seq * 256 + place in its body
+	id     INTEGER PRIMARY KEY, -- trail.seq * 256 + index of the action
 	target TEXT    NOT NULL,
 	task   TEXT    NOT NULL,
 	epoch  INTEGER NOT NULL,
@@ -94,7 +94,7 @@ CREATE TABLE unneeded (
 	target  TEXT    NOT NULL,
 	library TEXT    NOT NULL,
 	segment TEXT    NOT NULL,
-	opened  TEXT    NOT NULL, -- tells one from a later one of the same name
+	opened  TEXT    NOT NULL, -- distinguishes reused names
 	at      INTEGER NOT NULL, -- nanoseconds since 1970, the target's clock
 	PRIMARY KEY (target, library, segment)
 ) STRICT, WITHOUT ROWID;
@@ -124,37 +124,37 @@ CREATE TABLE sample_day (
 	library TEXT    NOT NULL,
 	segment TEXT    NOT NULL,
 	day     INTEGER NOT NULL, -- since 1970, UTC
-	at      INTEGER NOT NULL, -- of the value that is kept of the day
+	at      INTEGER NOT NULL, -- time of the retained sample
 	value   INTEGER NOT NULL,
 	PRIMARY KEY (target, kind, library, segment, day)
 ) STRICT, WITHOUT ROWID;
 `}
 
-// migrate brings a file to the newest schema version. Of several processes
-// that open an older file at once, one does it.
+// migrate upgrades the database to the current schema. If several processes try at once,
+// only one does the work.
 func migrate(ctx context.Context, db *sql.DB) error {
-	have, err := schemaVersion(ctx, db)
-	if err != nil || have == len(migrations) {
+	current, err := schemaVersion(ctx, db)
+	if err != nil || current == len(migrations) {
 		return err
 	}
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return fmt.Errorf("bringing the schema up to date: %w", Classify(err))
+		return fmt.Errorf("migrating the schema: %w", Classify(err))
 	}
 	defer func() { _ = tx.Rollback() }()
-	if have, err = schemaVersion(ctx, tx); err != nil {
+	if current, err = schemaVersion(ctx, tx); err != nil {
 		return err
 	}
-	for version := have; version < len(migrations); version++ {
+	for version := current; version < len(migrations); version++ {
 		if _, err := tx.ExecContext(ctx, migrations[version]); err != nil {
-			return fmt.Errorf("bringing the schema from version %d to %d: %w", version, version+1, Classify(err))
+			return fmt.Errorf("migrating the schema from version %d to %d: %w", version, version+1, Classify(err))
 		}
 	}
 	if _, err := tx.ExecContext(ctx, fmt.Sprintf("PRAGMA user_version = %d", len(migrations))); err != nil {
 		return fmt.Errorf("setting the schema version: %w", Classify(err))
 	}
 	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("bringing the schema up to date: %w", Classify(err))
+		return fmt.Errorf("migrating the schema: %w", Classify(err))
 	}
 	return nil
 }
@@ -164,15 +164,15 @@ type querier interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// schemaVersion gives the version of the file. One that is no ledger is
-// ErrNotLedger, one of a later version is VersionError.
+// schemaVersion returns the schema version of the database. It returns ErrNotLedger for
+// another application's file and a *VersionError for a later version.
 func schemaVersion(ctx context.Context, q querier) (int, error) {
-	var mark, version int
-	err := q.QueryRowContext(ctx, "SELECT application_id, user_version FROM pragma_application_id, pragma_user_version").Scan(&mark, &version)
+	var appID, version int
+	err := q.QueryRowContext(ctx, "SELECT application_id, user_version FROM pragma_application_id, pragma_user_version").Scan(&appID, &version)
 	switch {
 	case err != nil:
 		return 0, fmt.Errorf("reading the schema version: %w", Classify(err))
-	case mark != applicationID:
+	case appID != applicationID:
 		return 0, ErrNotLedger
 	case version > len(migrations):
 		return 0, &VersionError{Found: version, Supported: len(migrations)}

@@ -18,8 +18,8 @@ import (
 
 // TestMain also lets the test binary act as the archive commands.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == archiveWord {
-		os.Exit(siteArchive(os.Args[2:]))
+	if len(os.Args) > 1 && os.Args[1] == fakeArchiveArg {
+		os.Exit(fakeArchive(os.Args[2:]))
 	}
 	goleak.VerifyTestMain(m)
 }
@@ -47,8 +47,7 @@ func put(t *testing.T, s store.Store, content []byte) recovery.Copy {
 	return c
 }
 
-// restored gives what a copy holds.
-func restored(s store.Store, c recovery.Copy) ([]byte, error) {
+func readCopy(s store.Store, c recovery.Copy) ([]byte, error) {
 	content, err := s.Open(context.Background(), c)
 	if err != nil {
 		return nil, err
@@ -57,29 +56,28 @@ func restored(s store.Store, c recovery.Copy) ([]byte, error) {
 	return b, errors.Join(err, content.Close())
 }
 
-// listed gives all copies and all errors of a store.
-func listed(s store.Store, queueManager string) (copies []recovery.Copy, problems []error) {
+func listAll(s store.Store, queueManager string) (copies []recovery.Copy, errs []error) {
 	for c, err := range s.List(context.Background(), queueManager) {
 		if err != nil {
-			problems = append(problems, err)
+			errs = append(errs, err)
 		} else {
 			copies = append(copies, c)
 		}
 	}
-	return copies, problems
+	return copies, errs
 }
 
-// one gives the only copy that is listed.
-func one(t *testing.T, s store.Store) recovery.Copy {
+// onlyCopy returns the copy in a store that must have exactly one.
+func onlyCopy(t *testing.T, s store.Store) recovery.Copy {
 	t.Helper()
-	copies, problems := listed(s, "ORDERS")
-	if len(copies) != 1 || len(problems) != 0 {
-		t.Fatalf("listed %+v, %v", copies, problems)
+	copies, errs := listAll(s, "ORDERS")
+	if len(copies) != 1 || len(errs) != 0 {
+		t.Fatalf("listed %+v, %v", copies, errs)
 	}
 	return copies[0]
 }
 
-func is(t *testing.T, err, want error) {
+func assertErrorIs(t *testing.T, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) {
 		t.Errorf("got %v, want %v", err, want)

@@ -8,8 +8,7 @@ import (
 	"syscall"
 )
 
-// sameDevice tells whether two paths that exist lie on one file system, by
-// the device that each is on.
+// sameDevice reports whether two existing paths are on the same file system.
 func sameDevice(a, b string) (bool, error) {
 	var devices [2]uint64
 	for i, path := range []string{a, b} {
@@ -19,7 +18,7 @@ func sameDevice(a, b string) (bool, error) {
 		}
 		stat, ok := info.Sys().(*syscall.Stat_t)
 		if !ok {
-			return false, fmt.Errorf("the device of %s is not known", path)
+			return false, fmt.Errorf("cannot determine the device of %s", path)
 		}
 		devices[i] = uint64(stat.Dev) //nolint:unconvert // its type differs between systems
 	}

@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// sameDevice tells whether two paths that exist lie on one volume. Links and
-// mounted folders are followed first.
+// sameDevice reports whether two existing paths are on the same volume, after resolving
+// links and mount points.
 func sameDevice(a, b string) (bool, error) {
 	var volumes [2]string
 	for i, path := range []string{a, b} {
-		real, err := filepath.EvalSymlinks(path)
+		resolved, err := filepath.EvalSymlinks(path)
 		if err == nil {
-			real, err = filepath.Abs(real)
+			resolved, err = filepath.Abs(resolved)
 		}
 		if err != nil {
 			return false, err
 		}
-		volumes[i] = filepath.VolumeName(real)
+		volumes[i] = filepath.VolumeName(resolved)
 	}
 	return strings.EqualFold(volumes[0], volumes[1]), nil
 }

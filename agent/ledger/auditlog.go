@@ -1,0 +1,164 @@
+package ledger
+
+import (
+	"context"
+	"crypto/sha256"
+	"database/sql"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+)
+
+// Kinds of audit log rows. The values are stored and hashed.
+const (
+	kindCreated     = "created"  // first row, with a random body
+	kindClaim       = "claim"    // a lease was acquired
+	kindRelease     = "release"  // a lease was released
+	kindMissed      = "missed"   // a scheduled run was missed
+	kindBegin       = "begin"    // a run started
+	kindFinish      = "finish"   // a run finished; the body is its record
+	kindIntent      = "intent"   // actions are about to be performed
+	kindOutcome     = "outcome"  // results of intended actions
+	kindHold        = "hold"     // a hold was added
+	kindLift        = "lift"     // a hold, note or alarm ended
+	kindNote        = "note"     // a note was added
+	kindSavePlan    = "keep"     // a plan was saved
+	kindConsumePlan = "take"     // a saved plan was used
+	kindAlarm       = "alarm"    // an archive command failed; cleared by a lift row
+	kindAccepted    = "accepted" // an operator accepted a mismatched head
+)
+
+// row is a row of the audit log.
+type row struct {
+	Seq                     int64 // consecutive, starting at 1
+	At                      string
+	Kind, Target, Task, Run string // for saved plans, Run is the plan ID
+	About                   int64  // Seq of the row that this one refers to, or 0
+	Body                    []byte
+	Sum                     []byte
+}
+
+// digest returns the SHA-256 of the row, chained to the previous row's hash. Each field
+// is prefixed with its length, so that bytes cannot move between fields undetected.
+func (r row) digest(previous []byte) []byte {
+	hash := sha256.New()
+	field := func(value []byte) {
+		var length [8]byte
+		binary.BigEndian.PutUint64(length[:], uint64(len(value)))
+		hash.Write(length[:])
+		hash.Write(value)
+	}
+	field(previous)
+	field(binary.BigEndian.AppendUint64(nil, uint64(r.Seq)))
+	for _, text := range []string{r.At, r.Kind, r.Target, r.Task, r.Run} {
+		field([]byte(text))
+	}
+	field(binary.BigEndian.AppendUint64(nil, uint64(r.About)))
+	field(r.Body)
+	return hash.Sum(nil)
+}
+
+// chainTip identifies the last row of the audit log.
+type chainTip struct {
+	Seq int64
+	Sum []byte
+}
+
+func readTip(ctx context.Context, q querier) (chainTip, error) {
+	var e chainTip
+	err := q.QueryRowContext(ctx, "SELECT seq, sum FROM trail ORDER BY seq DESC LIMIT 1").Scan(&e.Seq, &e.Sum)
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return chainTip{}, fmt.Errorf("reading the end of the audit log: %w", sqlite.Classify(err))
+	}
+	return e, nil
+}
+
+// appendRow appends a row to the audit log and returns its sequence number.
+func (w *writeTx) appendRow(r row) (int64, error) {
+	r.Seq = w.tip.Seq + 1
+	r.At = w.now.UTC().Format(time.RFC3339Nano)
+	if r.Body == nil {
+		r.Body = []byte{}
+	}
+	r.Sum = r.digest(w.tip.Sum)
+	_, err := w.exec("INSERT INTO trail (seq, at, kind, target, task, run, about, body, sum) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+		r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.About, r.Body, r.Sum)
+	if err != nil {
+		return 0, fmt.Errorf("appending to the audit log: %w", err)
+	}
+	w.tip = chainTip{r.Seq, r.Sum}
+	return r.Seq, nil
+}
+
+// appendJSON appends a row whose body is the JSON encoding of value.
+func (w *writeTx) appendJSON(r row, value any) (int64, error) {
+	body, err := json.Marshal(value)
+	if err != nil {
+		return 0, err
+	}
+	r.Body = body
+	return w.appendRow(r)
+}
+
+const rowColumns = "seq, at, kind, target, task, run, about, body, sum"
+
+func scanRow(rows *sql.Rows) (row, error) {
+	var r row
+	err := rows.Scan(&r.Seq, &r.At, &r.Kind, &r.Target, &r.Task, &r.Run, &r.About, &r.Body, &r.Sum)
+	return r, err
+}
+
+// timestamp returns the row's time, or the zero time if it is invalid, which Verify
+// reports as tampering.
+func (r row) timestamp() time.Time {
+	t, err := time.Parse(time.RFC3339Nano, r.At)
+	if err != nil {
+		return time.Time{}
+	}
+	return t
+}
+
+// addEntry appends a row with a JSON body and updates the head file. It returns the row's
+// sequence number, which is non-zero if the row was added even if updating the head
+// failed.
+func (l *Ledger) addEntry(ctx context.Context, op string, r row, value any) (int64, error) {
+	var id int64
+	err := l.update(ctx, op, func(w *writeTx) error {
+		var err error
+		id, err = w.appendJSON(r, value)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	return id, l.updateHead(ctx)
+}
+
+// readEntries decodes the bodies of a target's rows that match an SQL condition, oldest
+// first. setKeys fills in the fields that come from columns rather than from the body.
+func readEntries[T any](ctx context.Context, q querier, target, condition string, setKeys func(*T, row)) ([]T, error) {
+	found, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND "+condition+" ORDER BY seq", target)
+	if err != nil {
+		return nil, err
+	}
+	list := make([]T, len(found))
+	for i, r := range found {
+		if err := json.Unmarshal(r.Body, &list[i]); err != nil {
+			return nil, fmt.Errorf("audit log row %d: %w", r.Seq, err)
+		}
+		setKeys(&list[i], r)
+	}
+	return list, nil
+}
+
+// normalizeTime converts t to UTC and strips its monotonic reading.
+func normalizeTime(t time.Time) time.Time {
+	if t.IsZero() {
+		return time.Time{}
+	}
+	return t.UTC().Round(0)
+}

@@ -1,0 +1,194 @@
+package ledger
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+)
+
+// Each database failure has its own error, which tells the user what to do.
+func TestDatabaseErrors(t *testing.T) {
+	ctx := context.Background()
+	createLedger := func(t *testing.T) string {
+		dir := stateDir(t)
+		must(t, mustOpen(t, dir, Options{}).Close())
+		return dir
+	}
+	execSQL := func(t *testing.T, dir, query string) {
+		db, err := sql.Open(sqlite.DriverName, filepath.Join(dir, FileName))
+		must(t, err)
+		defer db.Close()
+		_, err = db.Exec(query)
+		must(t, err)
+	}
+	for _, test := range []struct {
+		name     string
+		run      func(t *testing.T) error
+		want     error
+		wantText string
+	}{
+		{"locked by another process", func(t *testing.T) error {
+			dir := createLedger(t)
+			other := mustOpen(t, dir, Options{})
+			tx, err := other.db.Begin()
+			must(t, err)
+			defer tx.Rollback()
+			l := mustOpen(t, dir, Options{BusyTimeout: time.Millisecond})
+			_, err = l.Claim(ctx, scheduledRun("k"))
+			return err
+		}, ErrBusy, "try again when it has finished"},
+		{"no space", func(t *testing.T) error {
+			dir := createLedger(t)
+			l := mustOpen(t, dir, Options{pragmas: []string{"max_page_count(40)"}})
+			for i := range 100 {
+				h := Hold{Target: "ORDERS", Reason: strings.Repeat("x", maxFieldBytes)}
+				if _, err := l.AddHold(ctx, h); err != nil {
+					held, readErr := l.Holds(ctx, "ORDERS")
+					must(t, readErr)
+					if len(held) != i {
+						t.Errorf("%d active holds, %d were acknowledged", len(held), i)
+					}
+					if _, verifyErr := l.Verify(ctx); verifyErr != nil {
+						t.Error(verifyErr)
+					}
+					return err
+				}
+			}
+			return nil
+		}, ErrFull, "free some space"},
+		{"opened read-only", func(t *testing.T) error {
+			dir := createLedger(t)
+			l, err := OpenReadOnly(ctx, dir, Options{})
+			must(t, err)
+			defer l.Close()
+			_, err = l.Claim(ctx, scheduledRun("k"))
+			return err
+		}, ErrReadOnly, "opened for reading"},
+		{"read-only database", func(t *testing.T) error {
+			dir := createLedger(t)
+			l := mustOpen(t, dir, Options{pragmas: []string{"query_only(1)"}}) // root ignores file modes
+			_, err := l.Claim(ctx, scheduledRun("k"))
+			return err
+		}, ErrReadOnly, "permissions"},
+		{"text file", func(t *testing.T) error {
+			dir := stateDir(t)
+			must(t, os.Mkdir(dir, 0o700))
+			must(t, os.WriteFile(filepath.Join(dir, FileName), bytes.Repeat([]byte("not a database\n"), 100), 0o600))
+			_, err := Open(ctx, dir, Options{})
+			return err
+		}, ErrForeign, "move it away"},
+		{"database of another program", func(t *testing.T) error {
+			dir := stateDir(t)
+			must(t, os.Mkdir(dir, 0o700))
+			execSQL(t, dir, "CREATE TABLE t (x)")
+			_, err := Open(ctx, dir, Options{})
+			return err
+		}, ErrForeign, "move it away"},
+		{"later version", func(t *testing.T) error {
+			dir := createLedger(t)
+			execSQL(t, dir, "PRAGMA user_version = 99")
+			_, err := OpenReadOnly(ctx, dir, Options{})
+			newer := new(sqlite.VersionError)
+			if !errors.As(err, &newer) || newer.Found != 99 || newer.Supported != 2 {
+				t.Errorf("%v", err)
+			}
+			_, err = Open(ctx, dir, Options{})
+			return err
+		}, nil, "use the newer mqhk"},
+		{"no ledger", func(t *testing.T) error {
+			_, err := OpenReadOnly(ctx, stateDir(t), Options{})
+			return err
+		}, ErrNone, "there is no ledger"},
+		{"writable by others", func(t *testing.T) error {
+			dir := stateDir(t)
+			must(t, os.Mkdir(dir, 0o700))
+			must(t, os.Chmod(dir, 0o770))
+			_, err := Open(ctx, dir, Options{})
+			return err
+		}, nil, "chmod go-w"},
+		{"file instead of directory", func(t *testing.T) error {
+			dir := stateDir(t)
+			must(t, os.WriteFile(dir, nil, 0o600))
+			_, err := Open(ctx, dir, Options{})
+			return err
+		}, nil, "is not a directory"},
+		{"damaged", func(t *testing.T) error {
+			dir := createLedger(t)
+			l := mustOpen(t, dir, Options{})
+			for range 30 {
+				_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: strings.Repeat("x", maxFieldBytes)})
+				must(t, err)
+			}
+			must(t, l.Close())
+			path := filepath.Join(dir, FileName)
+			content, err := os.ReadFile(path)
+			must(t, err)
+			for offset := 4096; offset < len(content); offset += 4096 {
+				copy(content[offset:], bytes.Repeat([]byte{0xff}, 100))
+			}
+			must(t, os.WriteFile(path, content, 0o600))
+			l, err = Open(ctx, dir, Options{})
+			if err != nil {
+				return err
+			}
+			defer l.Close()
+			_, err = l.Verify(ctx)
+			return err
+		}, ErrDamaged, "restore a backup"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			err := test.run(t)
+			if err == nil || test.want != nil && !errors.Is(err, test.want) || !strings.Contains(err.Error(), test.wantText) {
+				t.Errorf("got error %v, want %v containing %q", err, test.want, test.wantText)
+			}
+		})
+	}
+}
+
+func TestCancelWhileWaitingForLock(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	locked, unlock := make(chan struct{}), make(chan struct{})
+	done := make(chan error)
+	go func() {
+		err := l.update(context.Background(), "waiting", func(*writeTx) error {
+			close(locked)
+			<-unlock
+			return nil
+		})
+		done <- err
+	}()
+	<-locked
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	if _, err := l.Claim(ctx, scheduledRun("k")); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+	close(unlock)
+	must(t, <-done)
+}
+
+func TestUpdateRollsBackOnError(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	boom := errors.New("boom")
+	err := l.update(context.Background(), "failing", func(w *writeTx) error {
+		if _, err := w.appendRow(row{Kind: kindHold, Target: "ORDERS", Body: fmt.Appendf(nil, "{}")}); err != nil {
+			return err
+		}
+		return boom
+	})
+	if !errors.Is(err, boom) || !strings.HasPrefix(err.Error(), "failing: ") {
+		t.Errorf("got %v", err)
+	}
+	if holds, err := l.Holds(context.Background(), "ORDERS"); err != nil || len(holds) != 0 {
+		t.Errorf("%v, %v", holds, err)
+	}
+}

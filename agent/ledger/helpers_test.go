@@ -1,0 +1,111 @@
+package ledger
+
+import (
+	"context"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// fakeClock changes only when Advance is called.
+type fakeClock struct {
+	mu  sync.Mutex
+	now time.Time
+}
+
+func newClock() *fakeClock { return &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)} }
+
+func (c *fakeClock) Now() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.now
+}
+
+func (c *fakeClock) Advance(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.now = c.now.Add(d)
+}
+
+// stateDir returns the path of a directory that does not exist yet.
+func stateDir(tb testing.TB) string {
+	tb.Helper()
+	return filepath.Join(tb.TempDir(), "ledger")
+}
+
+func mustOpen(tb testing.TB, dir string, options Options) *Ledger {
+	tb.Helper()
+	l, err := Open(context.Background(), dir, options)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		if err := l.Close(); err != nil {
+			tb.Error(err)
+		}
+	})
+	return l
+}
+
+func scheduledRun(key string) Firing {
+	return Firing{Target: "ORDERS", Task: "receivers", Policy: "conservative", Key: key, Run: "run-" + key, By: "host1/4711", For: time.Minute}
+}
+
+func mustClaim(tb testing.TB, l *Ledger, f Firing) *Lease {
+	tb.Helper()
+	lease, err := l.Claim(context.Background(), f)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return lease
+}
+
+// must accepts both *testing.T and *rapid.T.
+func must(tb interface {
+	Helper()
+	Fatal(args ...any)
+}, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
+
+func deleteAction(id string) plugins.Action {
+	return plugins.Action{
+		ID: id, QueueManager: "ORDERS", Kind: plugins.KindDelete, Object: "QMORDERS/" + id,
+		Segment:     recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: id},
+		Fingerprint: "2026-05-27-12.20.00.000000", Reason: "before the older of both points",
+	}
+}
+
+// testRecord returns a successful run on one target.
+func testRecord(id string, started time.Time) record.Record {
+	return record.Record{
+		Schema: record.Schema,
+		Run: record.Run{
+			ID: id, Mode: "apply", Started: started.Format(time.RFC3339), Finished: started.Add(time.Minute).Format(time.RFC3339),
+			Outcome: "done", Host: "host1",
+		},
+		Targets: []record.Target{{
+			Name: "ORDERS", Platform: "ibmi", Policy: "conservative", Task: "receivers", Plugin: "journal",
+			Observed: started.Format(time.RFC3339),
+			Segments: []record.Segment{{Name: "AMQA000007", Library: "QMORDERS", QueueManager: "ORDERS", Verdict: "delete", Bytes: 100}},
+			Actions:  []record.Action{{ID: "1", Kind: "delete", Object: "QMORDERS/AMQA000007", Outcome: "done"}},
+			Findings: []finding.Finding{},
+			Totals:   record.Totals{Segments: 3, Delete: 1, Keep: 2, BytesFreed: 100, BytesKept: 200},
+		}},
+	}
+}
+
+func addRun(tb testing.TB, l *Ledger, r record.Record) {
+	tb.Helper()
+	must(tb, l.Begin(context.Background(), r))
+	must(tb, l.Finish(context.Background(), r))
+}

@@ -1,0 +1,95 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+)
+
+func TestNotes(t *testing.T) {
+	ctx := context.Background()
+	l := mustOpen(t, stateDir(t), Options{})
+	for wantText, n := range map[string]Note{
+		"unknown note kind":                         {Target: "ORDERS", Kind: "nap", Segment: "A"},
+		"requires a segment":                        {Target: "ORDERS", Kind: Saved, Position: "4711"},
+		"a segment or a position is required":       {Target: "ORDERS", Kind: Replayed, Text: "all"},
+		"target is missing":                         {Kind: Saved, Segment: "A"},
+		"position: \"a\\tb\" contains a line break": {Target: "ORDERS", Kind: DataBackup, Position: "a\tb"},
+	} {
+		if _, err := l.AddNote(ctx, n); err == nil || !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%+v: %v, want %q", n, err, wantText)
+		}
+	}
+	for _, kind := range []NoteKind{DataBackup, PageSetBackup, Saved, Shipped, Replayed} {
+		parsed, err := ParseNoteKind(" " + strings.ToUpper(string(kind)))
+		must(t, err)
+		note, err := l.AddNote(ctx, Note{Target: "ORDERS", Kind: parsed, Segment: "QMORDERS/AMQA000001", Position: "2026-05-27 14.05.35", Text: "t"})
+		must(t, err)
+		all, err := l.Notes(ctx, "ORDERS")
+		must(t, err)
+		if got := all[len(all)-1]; got != note || got.Kind != kind || got.Library != "QMORDERS" || got.At.IsZero() {
+			t.Errorf("%+v, want %+v", got, note)
+		}
+	}
+}
+
+// An ended note stays in the audit log. Note and hold IDs are not interchangeable.
+func TestEndNote(t *testing.T) {
+	ctx := context.Background()
+	clock := newClock()
+	l := mustOpen(t, stateDir(t), Options{Clock: clock.Now})
+	add := func(target, text string) Note {
+		t.Helper()
+		note, err := l.AddNote(ctx, Note{Target: target, Kind: DataBackup, Segment: "S0000104.LOG", Text: text})
+		must(t, err)
+		return note
+	}
+	june, july, other := add("QM1", "june"), add("QM1", "july"), add("QM2", "june")
+	hold, err := l.AddHold(ctx, Hold{Target: "QM1", Reason: "case 4711"})
+	must(t, err)
+	for _, invalid := range []struct {
+		target string
+		id     int64
+	}{{"QM1", other.ID}, {"QM1", hold.ID}, {"QM1", 1}, {"QM1", 4711}, {"QM2", june.ID}} {
+		if err := l.EndNote(ctx, invalid.target, invalid.id, "operator", ""); !errors.Is(err, ErrNoNote) {
+			t.Errorf("note %d of %s ended: %v", invalid.id, invalid.target, err)
+		}
+	}
+	if err := l.EndNote(ctx, "QM1", june.ID, "operator", "a\nb"); err == nil || !strings.Contains(err.Error(), "line break") {
+		t.Error(err)
+	}
+	if err := l.LiftHold(ctx, june.ID, "operator"); !errors.Is(err, ErrNoHold) {
+		t.Errorf("a note was lifted as a hold: %v", err)
+	}
+	must(t, l.EndNote(ctx, "QM1", june.ID, "operator", " tape overwritten "))
+	if err := l.EndNote(ctx, "QM1", june.ID, "operator", ""); !errors.Is(err, ErrNoNote) {
+		t.Errorf("ended twice: %v", err)
+	}
+	ended := june
+	ended.Ended = NoteEnd{At: normalizeTime(clock.Now()), By: "operator", Text: "tape overwritten"}
+	active, err := l.Notes(ctx, "QM1")
+	must(t, err)
+	if len(active) != 1 || active[0] != july {
+		t.Errorf("active notes %+v, want %+v", active, july)
+	}
+	all, err := l.AllNotes(ctx, "QM1")
+	must(t, err)
+	if len(all) != 2 || all[0] != ended || all[1] != july {
+		t.Errorf("all: %+v, want %+v and %+v", all, ended, july)
+	}
+	response, err := l.Ask(ctx, mq.Question{Language: mq.Note, QueueManager: "QM1", Text: observe.NotesQuestion})
+	must(t, err)
+	if text := string(response.Body); strings.Contains(text, "june") || !strings.Contains(text, "july") {
+		t.Error(text)
+	}
+	if holds, err := l.Holds(ctx, "QM1"); err != nil || len(holds) != 1 {
+		t.Errorf("%+v, %v", holds, err)
+	}
+	if _, err := l.Verify(ctx); err != nil {
+		t.Error(err)
+	}
+}

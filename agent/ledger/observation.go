@@ -1,0 +1,204 @@
+package ledger
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Observation holds the parts of a target's observed state that later runs need.
+type Observation struct {
+	Target   string
+	At       time.Time         // by the target's clock
+	Segments []ObservedSegment // all segments on the system; nil if unknown
+	Points   []ObservedPoint
+	// Reverted reports that the log was reverted to an older state, which invalidates
+	// earlier observations. Current is the segment being written.
+	PutBack/*rename:PutBack:Reverted*/ bool
+	Current string
+}
+
+// ObservedSegment is a segment on the system.
+type ObservedSegment struct {
+	ID     recovery.SegmentID
+	Opened string // time of its first entry, to distinguish reused names
+	Needed bool   // it is within a required range
+}
+
+// ObservedPoint is a recovery point.
+type ObservedPoint struct {
+	Kind                       recovery.NeedKind // only restart and media points are recorded
+	Library, Segment, Position string
+}
+
+// NewObservation extracts an observation from an inventory. Segments is nil if the
+// inventory has a critical finding or no required ranges, because it then cannot tell
+// which segments are needed.
+func SightingOf /*rename:SightingOf:NewObservation*/ (inv recovery.Inventory) Observation {
+	obs := Observation{Target: inv.QueueManager, At: inv.Observed}
+	for _, n := range inv.Needs {
+		if n.Name != "" && isTracked(n.Kind) {
+			obs.Points = append(obs.Points, ObservedPoint{Kind: n.Kind, Segment: n.Name, Position: n.Entry})
+		}
+	}
+	for _, segment := range inv.Segments {
+		if segment.State == recovery.Current {
+			obs.Current = segment.ID.Name
+		}
+	}
+	if worst, ok := finding.Worst(inv.Open); len(inv.Needs) == 0 || ok && worst == finding.Critical {
+		return obs
+	}
+	oldest := inv.Needs[0].From
+	for _, n := range inv.Needs {
+		oldest = min(oldest, n.From)
+	}
+	obs.Segments = make([]ObservedSegment, 0, len(inv.Segments))
+	for _, segment := range inv.Segments {
+		if segment.State != recovery.Absent {
+			obs.Segments = append(obs.Segments, ObservedSegment{segment.ID, segment.Opened, segment.To >= oldest})
+		}
+	}
+	return obs
+}
+
+// isTracked reports whether recovery points of this kind are compared across runs.
+func isTracked(k recovery.NeedKind) bool { return k == recovery.Restart || k == recovery.Media }
+
+// RecordObservation records since when each segment has been unneeded, and the position
+// of each recovery point that has moved. A segment's time is reset if it is needed again
+// or disappears. A log reversion is recorded first.
+func (l *Ledger) See /*rename:See:RecordObservation*/ (ctx context.Context, obs Observation) error {
+	return l.updateObservation(ctx, obs, func(w *writeTx) error {
+		if obs.PutBack {
+			at, err := w.recordReversion(obs, observe.PutBackKind)
+			if err != nil {
+				return err
+			}
+			obs.At = at // the points must not predate the reversion
+		}
+		if obs.Segments != nil {
+			if err := w.recordUnneeded(obs); err != nil {
+				return err
+			}
+		}
+		for _, p := range obs.Points {
+			if err := w.recordPoint(obs, p); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// updateObservation validates obs and runs fn in a write transaction.
+func (l *Ledger) updateObservation(ctx context.Context, obs Observation, fn func(*writeTx) error) error {
+	op := "recording the observation of " + obs.Target
+	if err := validateField("target", obs.Target, true); err != nil {
+		return fmt.Errorf("%s: %w", op, err)
+	}
+	if obs.At.IsZero() {
+		return fmt.Errorf("%s: the observation time is missing", op)
+	}
+	return l.update(ctx, op, fn)
+}
+
+// recordUnneeded replaces the target's unneeded segments, preserving the time at which
+// each was first unneeded.
+func (w *writeTx) recordUnneeded(obs Observation) error {
+	type segmentKey struct{ library, segment, opened string }
+	since := map[segmentKey]int64{}
+	rows, err := w.tx.QueryContext(w.ctx, "SELECT library, segment, opened, at FROM unneeded WHERE target = ?", obs.Target)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var n segmentKey
+		var at int64
+		if err := rows.Scan(&n.library, &n.segment, &n.opened, &at); err != nil {
+			return err
+		}
+		since[n] = at
+	}
+	if err := rows.Err(); err != nil {
+		return err
+	}
+	if _, err := w.exec("DELETE FROM unneeded WHERE target = ?", obs.Target); err != nil {
+		return err
+	}
+	insert, err := w.tx.PrepareContext(w.ctx, "INSERT OR REPLACE INTO unneeded (target, library, segment, opened, at) VALUES (?, ?, ?, ?, ?)")
+	if err != nil {
+		return err
+	}
+	defer insert.Close()
+	for _, segment := range obs.Segments {
+		if segment.Needed {
+			continue
+		}
+		n := segmentKey{segment.ID.Library, segment.ID.Name, segment.Opened}
+		at, existing := since[n]
+		if !existing {
+			at = toNanos(obs.At)
+		}
+		if _, err := insert.ExecContext(w.ctx, obs.Target, n.library, n.segment, n.opened, at); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recordPoint records a recovery point if it has moved.
+func (w *writeTx) recordPoint(obs Observation, p ObservedPoint) error {
+	if !isTracked(p.Kind) {
+		return nil
+	}
+	_, err := w.exec(`INSERT INTO point (target, kind, at, library, segment, position) SELECT ?1, ?2, ?3, ?4, ?5, ?6
+		WHERE NOT EXISTS (SELECT 1 FROM point p WHERE p.id = (SELECT max(id) FROM point WHERE target = ?1 AND kind = ?2)
+			AND p.library = ?4 AND p.segment = ?5 AND p.position = ?6)`,
+		obs.Target, p.Kind.String(), toNanos(obs.At), p.Library, p.Segment, p.Position)
+	return err
+}
+
+// RecordLogReversion records only that the log was reverted to an older state, and that
+// no apply has stopped for it yet. Later runs still compare with the earlier recovery
+// points.
+func (l *Ledger) SeePutBack /*rename:SeePutBack:RecordLogReversion*/ (ctx context.Context, obs Observation) error {
+	return l.updateObservation(ctx, obs, func(w *writeTx) error {
+		_, err := w.recordReversion(obs, observe.PutBackSeenKind)
+		return err
+	})
+}
+
+// recordReversion adds a reversion marker and returns its time. The marker is dated no
+// earlier than the target's other points, because the clock may have been reverted too.
+//
+// A marker from a dry run is recorded once, until an apply stops for it. A marker from an
+// apply is recorded once per observation.
+func (w *writeTx) recordReversion(obs Observation, kind string) (time.Time, error) {
+	var newest, at int64
+	var lastKind string
+	err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(at), 0) FROM point WHERE target = ?", obs.Target).Scan(&newest)
+	if err != nil {
+		return time.Time{}, err
+	}
+	err = w.tx.QueryRowContext(w.ctx, "SELECT kind, at FROM point WHERE target = ? AND kind IN (?, ?) ORDER BY id DESC LIMIT 1",
+		obs.Target, observe.PutBackKind, observe.PutBackSeenKind).Scan(&lastKind, &at)
+	switch {
+	case err != nil && !errors.Is(err, sql.ErrNoRows):
+		return time.Time{}, err
+	case lastKind == kind && (kind == observe.PutBackSeenKind || at == toNanos(obs.At)):
+		return fromNanos(at), nil
+	case lastKind != "":
+		newest = max(newest, at+1)
+	}
+	at = max(toNanos(obs.At), newest)
+	_, err = w.exec("INSERT INTO point (target, kind, at, library, segment, position) VALUES (?, ?, ?, '', ?, '')", obs.Target, kind, at, obs.Current)
+	return fromNanos(at), err
+}

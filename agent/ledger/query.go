@@ -1,0 +1,119 @@
+package ledger
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"encoding/csv"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+)
+
+// Columns of the query responses (docs/transcript.md).
+var (
+	holdColumns    = []string{"ID", "SINCE", "UNTIL", "LIBRARY", "SEGMENT", "REASON"}
+	noteColumns    = []string{"ID", "AT", "KIND", "LIBRARY", "SEGMENT", "POSITION", "TEXT"}
+	historyColumns = []string{"AT", "KIND", "LIBRARY", "SEGMENT", "POSITION"}
+)
+
+// maxPoints is how many of the latest positions of each recovery point are returned,
+// enough for over a year of nightly runs.
+const maxPoints = 500
+
+// Query implements mq.Querier. It answers HOLD, NOTE and HISTORY queries in CSV with a
+// header row, and does not answer any others.
+func (l *Ledger) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	var columns []string
+	var lines [][]string
+	var err error
+	switch text, selections := classify.Fold(q.Text), q.Selections(); {
+	case q.Language == mq.HoldOn && text == classify.Fold(observe.HoldsQuestion):
+		columns = holdColumns
+		lines, err = l.holdLines(ctx, q.QueueManager)
+	case q.Language == mq.Note && text == classify.Fold(observe.NotesQuestion):
+		columns = noteColumns
+		lines, err = l.noteLines(ctx, q.QueueManager)
+	case q.Language == mq.History && text == classify.Fold(observe.SegmentsQuestion):
+		columns = historyColumns
+		if lines, err = l.historyLines(ctx, q.QueueManager); err == nil {
+			var samples [][]string
+			samples, err = l.sampleLines(ctx, allSamplesQuery, q.QueueManager)
+			lines = append(lines, samples...)
+		}
+	case len(selections) > 0:
+		columns = historyColumns
+		lines, err = l.selectedLines(ctx, q.QueueManager, selections)
+	default:
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
+	}
+	if err != nil {
+		return mq.Answer{}, fmt.Errorf("answering %s: %w", q, err)
+	}
+	var body bytes.Buffer
+	w := csv.NewWriter(&body)
+	if err := w.WriteAll(append([][]string{columns}, lines...)); err != nil {
+		return mq.Answer{}, fmt.Errorf("answering %s: %w", q, err)
+	}
+	return mq.Answer{Body: body.Bytes()}, nil
+}
+
+func (l *Ledger) holdLines(ctx context.Context, target string) ([][]string, error) {
+	holds, err := l.Holds(ctx, target)
+	lines := make([][]string, len(holds))
+	for i, h := range holds {
+		lines[i] = []string{strconv.FormatInt(h.ID, 10), formatTime(h.Since), formatTime(h.Until), h.Library, h.Segment, h.Reason}
+	}
+	return lines, err
+}
+
+// noteLines lists the notes in force. It adds the ended page set backup that precedes
+// the oldest one in force, which a strategy may keep as a spare generation.
+func (l *Ledger) noteLines(ctx context.Context, target string) ([][]string, error) {
+	notes, err := l.Notes(ctx, target)
+	if oldest := slices.IndexFunc(notes, func(n Note) bool { return n.Kind == PageSetBackup }); err == nil && oldest >= 0 {
+		var all []Note
+		all, err = l.AllNotes(ctx, target)
+		for _, n := range slices.Backward(all) {
+			if n.Kind == PageSetBackup && n.ID < notes[oldest].ID {
+				n.Kind += "-ended"
+				notes = append(notes, n)
+				break
+			}
+		}
+	}
+	lines := make([][]string, len(notes))
+	for i, n := range notes {
+		lines[i] = []string{strconv.FormatInt(n.ID, 10), formatTime(n.At), string(n.Kind), n.Library, n.Segment, n.Position, n.Text}
+	}
+	return lines, err
+}
+
+func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, error) {
+	scan := func(rows *sql.Rows) ([]string, error) {
+		var at int64
+		line := make([]string, len(historyColumns))
+		err := rows.Scan(&at, &line[1], &line[2], &line[3], &line[4])
+		line[0] = formatTime(fromNanos(at))
+		return line, err
+	}
+	return queryAll(ctx, l.db, scan, `SELECT at, kind, library, segment, position FROM (
+			SELECT at, 'unneeded' AS kind, library, segment, '' AS position, 0 AS id FROM unneeded WHERE target = ?1
+			UNION ALL
+			SELECT at, kind, library, segment, position, id FROM (SELECT *, row_number() OVER (PARTITION BY kind ORDER BY id DESC) AS newest FROM point WHERE target = ?1)
+			WHERE newest <= ?2
+		) ORDER BY at, id, library, segment`, target, maxPoints)
+}
+
+// formatTime formats a time for a response. The zero time is an empty cell.
+func formatTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format(time.RFC3339Nano)
+}

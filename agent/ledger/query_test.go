@@ -1,0 +1,291 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/ibmi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/transcript"
+)
+
+func queryLedger(tb interface {
+	Helper()
+	Fatal(args ...any)
+}, l *Ledger, language mq.Language, text string) string {
+	tb.Helper()
+	response, err := l.Ask(context.Background(), mq.Question{Language: language, QueueManager: "ORDERS", Text: text})
+	must(tb, err)
+	return string(response.Body)
+}
+
+func segmentID(name string) recovery.SegmentID {
+	return recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: name}
+}
+
+// The responses have the format documented in docs/transcript.md.
+func TestQueryResponses(t *testing.T) {
+	ctx := context.Background()
+	l := mustOpen(t, stateDir(t), Options{Clock: newClock().Now})
+	_, err := l.AddHold(ctx, Hold{Target: "ORDERS", Since: firstNight, Reason: `case 4711, "urgent"`})
+	must(t, err)
+	_, err = l.AddHold(ctx, Hold{Target: "ORDERS", Segment: "QMORDERS/AMQA000006", Since: firstNight, Until: firstNight.Add(time.Hour), Reason: "restored"})
+	must(t, err)
+	_, err = l.AddNote(ctx, Note{Target: "ORDERS", At: firstNight, Kind: Saved, Library: "QMORDERS", Segment: "AMQA000008", Text: "BRMS nightly"})
+	must(t, err)
+	_, err = l.AddNote(ctx, Note{Target: "PAYROLL", At: firstNight, Kind: DataBackup, Position: "4711"})
+	must(t, err)
+	must(t, l.See(ctx, Observation{
+		Target: "ORDERS", At: firstNight,
+		Segments: []ObservedSegment{{segmentID("AMQA000006"), "1", false}, {segmentID("AMQA000007"), "2", true}},
+		Points:   []ObservedPoint{{recovery.Restart, "QMORDERS", "AMQA000010", "2026-05-27 17.20.11"}, {Kind: recovery.UnitOfWork, Segment: "AMQA000009"}},
+	}))
+	for _, test := range []struct {
+		language   mq.Language
+		text, want string
+	}{
+		{mq.HoldOn, "holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" +
+			"2,2026-05-01T02:00:00Z,,,,\"case 4711, \"\"urgent\"\"\"\n3,2026-05-01T02:00:00Z,2026-05-01T03:00:00Z,QMORDERS,AMQA000006,restored\n"},
+		{mq.Note, "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n4,2026-05-01T02:00:00Z,saved,QMORDERS,AMQA000008,,BRMS nightly\n"},
+		{mq.History, "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION\n" +
+			"2026-05-01T02:00:00Z,unneeded,QMORDERS,AMQA000006,\n2026-05-01T02:00:00Z,restart,QMORDERS,AMQA000010,2026-05-27 17.20.11\n"},
+	} {
+		if got := queryLedger(t, l, test.language, test.text); got != test.want {
+			t.Errorf("%s:\n%s, want\n%s", test.language, got, test.want)
+		}
+	}
+	for _, q := range []mq.Question{
+		{Language: mq.Store, QueueManager: "ORDERS", Text: "manifests"},
+		{Language: mq.HoldOn, QueueManager: "ORDERS", Text: "hold"},
+		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"},
+	} {
+		if _, err := l.Ask(ctx, q); !errors.As(err, new(*mq.NotAnswered)) {
+			t.Errorf("%s: %v", q, err)
+		}
+	}
+}
+
+// unneededSegments returns the unneeded segments in a HISTORY response as NAME@DAY.
+func unneededSegments(t *testing.T, l *Ledger) string {
+	t.Helper()
+	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuestion)))
+	must(t, err)
+	var all []string
+	for _, row := range table.Rows() {
+		if row.Text("KIND") == "unneeded" {
+			all = append(all, row.Text("SEGMENT")+"@"+row.Text("AT")[8:10])
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
+}
+
+// A segment keeps the time when it was first unneeded until it is needed again,
+// disappears, or its name is reused.
+func TestUnneededSince(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	observeDay := func(day int, segments ...ObservedSegment) {
+		t.Helper()
+		must(t, l.See(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, day-1), Segments: segments}))
+	}
+	a := func(opened string, needed bool) ObservedSegment {
+		return ObservedSegment{segmentID("A"), opened, needed}
+	}
+	b := ObservedSegment{segmentID("B"), "1", false}
+	for _, step := range []struct {
+		day      int
+		segments []ObservedSegment
+		want     string
+	}{
+		{1, []ObservedSegment{a("1", true)}, ""},
+		{2, []ObservedSegment{a("1", false), b}, "A@02 B@02"},
+		{3, []ObservedSegment{a("1", false), b}, "A@02 B@02"},
+		{4, nil, "A@02 B@02"}, // segments unknown
+		{5, []ObservedSegment{a("1", true), b}, "B@02"},
+		{6, []ObservedSegment{a("1", false), b}, "A@06 B@02"},
+		{7, []ObservedSegment{a("7", false), b}, "A@07 B@02"},
+		{8, []ObservedSegment{a("7", false)}, "A@07"},
+		{9, []ObservedSegment{}, ""},
+	} {
+		observeDay(step.day, step.segments...)
+		if step.segments == nil {
+			must(t, l.See(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, step.day-1)}))
+		}
+		if got := unneededSegments(t, l); got != step.want {
+			t.Errorf("day %d: %q, want %q", step.day, got, step.want)
+		}
+	}
+	if err := l.See(context.Background(), Observation{Target: "ORDERS"}); err == nil {
+		t.Error("an observation without a time was accepted")
+	}
+}
+
+// Each move of a recovery point is recorded, including a move backwards.
+func TestRecoveryPointHistory(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	for i, segment := range []string{"A", "A", "B", "B", "A"} {
+		must(t, l.See(context.Background(), Observation{
+			Target: "ORDERS", At: firstNight.AddDate(0, 0, i), Points: []ObservedPoint{{Kind: recovery.Media, Segment: segment}},
+		}))
+	}
+	var got []string
+	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuestion)))
+	must(t, err)
+	for _, row := range table.Rows() {
+		got = append(got, row.Text("SEGMENT")+row.Text("AT")[8:10])
+	}
+	if want := "A01 B03 A05"; strings.Join(got, " ") != want {
+		t.Errorf("%v, want %s", got, want)
+	}
+}
+
+func TestNewObservation(t *testing.T) {
+	inv := recovery.Inventory{
+		QueueManager: "ORDERS", Observed: firstNight,
+		Segments: []recovery.Segment{
+			{ID: segmentID("GONE"), From: 1, To: 1, State: recovery.Absent},
+			{ID: segmentID("A"), From: 2, To: 2, State: recovery.Saved, Opened: "x"},
+			{ID: segmentID("B"), From: 3, To: 3, State: recovery.Current},
+		},
+		Needs: []recovery.Need{{Kind: recovery.Restart, From: 3, Name: "B", Entry: "e"}, {Kind: recovery.Hold, From: 3, Name: "B"}},
+	}
+	s := SightingOf(inv)
+	if len(s.Segments) != 2 || s.Segments[0].Needed || s.Segments[0].Opened != "x" || !s.Segments[1].Needed ||
+		len(s.Points) != 1 || s.Points[0] != (ObservedPoint{recovery.Restart, "", "B", "e"}) {
+		t.Errorf("%+v", s)
+	}
+	inv.Open = []finding.Finding{{Severity: finding.Critical}}
+	if s := SightingOf(inv); s.Segments != nil || len(s.Points) != 1 {
+		t.Errorf("with a critical finding: %+v", s)
+	}
+	inv.Open, inv.Needs = nil, nil
+	if s := SightingOf(inv); s.Segments != nil {
+		t.Errorf("without required ranges: %+v", s)
+	}
+}
+
+// ledgerQuerier queries the ledger first and then a fallback.
+type ledgerQuerier struct {
+	ledger   *Ledger
+	fallback mq.Asker
+}
+
+func (w ledgerQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	response, err := w.ledger.Ask(ctx, q)
+	if errors.As(err, new(*mq.NotAnswered)) {
+		return w.fallback.Ask(ctx, q)
+	}
+	return response, err
+}
+
+// The journal observer understands the ledger's holds, unneeded times and recovery
+// points.
+func TestObserverReadsResponses(t *testing.T) {
+	ctx := context.Background()
+	recorded, err := transcript.Open("../../core/transcript/testdata/orders.mqt")
+	must(t, err)
+	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
+	read := func(q mq.Asker) ibmi.JournalFacts {
+		t.Helper()
+		state, err := ibmi.ReadJournal(ctx, q, target)
+		must(t, err)
+		return state
+	}
+	before := read(recorded.Player())
+	oldest := before.Inventory.Segments[0]
+	l := mustOpen(t, stateDir(t), Options{})
+	at := before.Inventory.Observed.Add(-time.Minute)
+	must(t, l.See(ctx, Observation{
+		Target: "ORDERS", At: at,
+		Segments: []ObservedSegment{{oldest.ID, oldest.Opened, false}},
+		Points:   []ObservedPoint{{recovery.Restart, oldest.ID.Library, oldest.ID.Name, "2026-05-27 17.20.11"}},
+	}))
+	for _, h := range []Hold{
+		{Target: "ORDERS", Since: at, Library: oldest.ID.Library, Segment: oldest.ID.Name, Reason: "case 1"},
+		{Target: "ORDERS", Since: at.Add(-time.Hour), Until: at, Reason: "over"},
+	} {
+		_, err := l.AddHold(ctx, h)
+		must(t, err)
+	}
+	state := read(ledgerQuerier{l, recorded.Player()})
+	if got := state.Inventory.Segments[0].Unneeded; !got.Equal(at) {
+		t.Errorf("unneeded since %s, want %s", got, at)
+	}
+	if len(state.Seen) != 1 || state.Seen[0].Kind != recovery.Restart || state.Seen[0].Segment != oldest.ID.Name || !state.Seen[0].At.Equal(at) {
+		t.Errorf("seen: %+v", state.Seen)
+	}
+	var holds []recovery.Need
+	for _, n := range state.Inventory.Needs {
+		if n.Kind == recovery.Hold {
+			holds = append(holds, n)
+		}
+	}
+	if len(holds) != 1 || holds[0].Name != oldest.ID.Name || !strings.Contains(holds[0].Source, "case 1") {
+		t.Errorf("holds: %+v", holds)
+	}
+}
+
+func TestHoldReasonRoundTrip(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{})
+	rapid.Check(t, func(t *rapid.T) {
+		reason := rapid.String().Draw(t, "reason")
+		h, err := l.AddHold(context.Background(), Hold{Target: "ORDERS", Since: firstNight, Reason: reason})
+		if err != nil {
+			return
+		}
+		table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.HoldOn, observe.HoldsQuestion)))
+		must(t, err)
+		rows := table.Rows()
+		last := rows[len(rows)-1]
+		want := h.Reason
+		if want == "-" || strings.EqualFold(want, "NULL") {
+			want = "" // read as an empty cell
+		}
+		if got := last.Text("REASON"); got != want {
+			t.Fatalf("%q was returned as %q", want, got)
+		}
+	})
+}
+
+// Dry runs record a log reversion once and leave the recovery points unchanged. The apply
+// that stops for it records it again.
+func TestLogReversion(t *testing.T) {
+	l := mustOpen(t, stateDir(t), Options{Clock: newClock().Now})
+	ctx := t.Context()
+	night := func(day int) time.Time { return time.Date(2026, 5, day, 2, 0, 0, 0, time.UTC) }
+	observation := func(day int, restart string) Observation {
+		return Observation{Target: "QM1", At: night(day), Current: "S0000115.LOG", Points: []ObservedPoint{{Kind: recovery.Restart, Segment: restart}}}
+	}
+	must(t, l.See(ctx, observation(1, "S0000110.LOG")))
+	must(t, l.SeePutBack(ctx, observation(2, "S0000100.LOG")))
+	must(t, l.SeePutBack(ctx, observation(3, "S0000101.LOG")))
+	reverted := observation(4, "S0000102.LOG")
+	reverted.PutBack = true
+	must(t, l.See(ctx, reverted))
+	must(t, l.See(ctx, reverted)) // another task on the same observation
+	must(t, l.SeePutBack(ctx, observation(2, "S0000090.LOG")))
+	response, err := l.Ask(ctx, mq.Question{Language: mq.History, QueueManager: "QM1", Text: observe.SegmentsQuestion})
+	must(t, err)
+	want := `AT,KIND,LIBRARY,SEGMENT,POSITION
+2026-05-01T02:00:00Z,restart,,S0000110.LOG,
+2026-05-02T02:00:00Z,put-back-seen,,S0000115.LOG,
+2026-05-04T02:00:00Z,put-back,,S0000115.LOG,
+2026-05-04T02:00:00Z,restart,,S0000102.LOG,
+2026-05-04T02:00:00.000000001Z,put-back-seen,,S0000115.LOG,
+`
+	if got := string(response.Body); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	if strings.Contains(string(response.Body), "S0000090") {
+		t.Error("a dry run recorded a recovery point of the reverted log")
+	}
+}

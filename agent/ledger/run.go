@@ -1,0 +1,223 @@
+package ledger
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Errors for run records.
+var (
+	ErrNoRun       = errors.New("no such run")
+	ErrRunExists   = errors.New("a run with this ID already exists")
+	ErrRunFinished = errors.New("the run has already finished")
+)
+
+// Unfinished is the outcome of a run that is in progress or whose process died.
+const Unfinished = "unfinished"
+
+// runRow is a row of the run table.
+type runRow struct {
+	id                  string
+	beginSeq, finishSeq int64 // audit log rows; finishSeq is 0 if unfinished
+	mode                string
+	dryRun              bool
+	started, finished   int64 // Unix nanoseconds; finished is 0 if unfinished
+	outcome, host       string
+}
+
+// unfinished returns r as it is indexed when the run begins.
+func (r runRow) unfinished(beginSeq int64) runRow {
+	r.beginSeq, r.finishSeq, r.finished, r.outcome = beginSeq, 0, 0, Unfinished
+	return r
+}
+
+// targetRow is a row of the run_target table.
+type targetRow struct {
+	target, task, policy string
+	observed             int64 // Unix nanoseconds; 0 if nothing was observed
+	good                 bool
+	totals               string // JSON
+}
+
+// BeginRun records the start of a run. The record must have a schema, a run ID and a
+// start time (RFC 3339). It returns ErrRunExists if the ID is in use.
+func (l *Ledger) Begin /*rename:Begin:BeginRun*/ (ctx context.Context, rec record.Record) error {
+	id := rec.Run.ID
+	run, targets, body, err := encodeRun(rec)
+	if err != nil {
+		return fmt.Errorf("recording the start of run %q: %w", id, err)
+	}
+	return l.update(ctx, "recording the start of run "+id, func(w *writeTx) error {
+		existing, err := w.findRun(id)
+		switch {
+		case err != nil:
+			return err
+		case existing.id != "":
+			return ErrRunExists
+		}
+		seq, err := w.appendRow(row{Kind: kindBegin, Run: id, Body: body})
+		if err != nil {
+			return err
+		}
+		return w.indexRun(run.unfinished(seq), targets)
+	})
+}
+
+// FinishRun stores the final record of a run. It returns ErrNoRun if the run was not
+// begun and ErrRunFinished if it has finished. For an interrupted run, pass a context
+// that is not canceled.
+//
+// It then updates the head file. If that returns an *IntegrityError, the record has been
+// stored nevertheless.
+func (l *Ledger) Finish /*rename:Finish:FinishRun*/ (ctx context.Context, rec record.Record) error {
+	id := rec.Run.ID
+	run, targets, body, err := encodeRun(rec)
+	if err == nil && run.finished == 0 {
+		err = errors.New("the record has no finish time")
+	}
+	if err != nil {
+		return fmt.Errorf("recording the end of run %q: %w", id, err)
+	}
+	err = l.update(ctx, "recording the end of run "+id, func(w *writeTx) error {
+		existing, err := w.findRun(id)
+		switch {
+		case err != nil:
+			return err
+		case existing.id == "":
+			return ErrNoRun
+		case existing.finishSeq != 0:
+			return ErrRunFinished
+		}
+		run.beginSeq = existing.beginSeq
+		if run.finishSeq, err = w.appendRow(row{Kind: kindFinish, Run: id, About: existing.beginSeq, Body: body}); err != nil {
+			return err
+		}
+		if err := w.recordSamples(rec); err != nil {
+			return err
+		}
+		return w.indexRun(run, targets)
+	})
+	if err != nil {
+		return err
+	}
+	return l.updateHead(ctx)
+}
+
+// encodeRun returns the index rows and the audit log body for a record.
+func encodeRun(rec record.Record) (runRow, []targetRow, []byte, error) {
+	run, targets, err := indexRecord(rec)
+	if err != nil {
+		return runRow{}, nil, nil, err
+	}
+	body, err := encodeRecord(rec)
+	return run, targets, body, err
+}
+
+// indexRecord returns the index rows for a record.
+func indexRecord(rec record.Record) (runRow, []targetRow, error) {
+	r := rec.Run
+	run := runRow{id: r.ID, mode: r.Mode, dryRun: rec.DryRun, outcome: r.Outcome, host: r.Host}
+	if err := validateField("run ID", r.ID, true); err != nil {
+		return run, nil, err
+	}
+	if rec.Schema != record.Schema {
+		return run, nil, fmt.Errorf("the record's schema is %q, not %q", rec.Schema, record.Schema)
+	}
+	started, err := time.Parse(time.RFC3339Nano, r.Started)
+	if err != nil {
+		return run, nil, fmt.Errorf("invalid start time: %w", err)
+	}
+	run.started = toNanos(started)
+	if r.Finished != "" {
+		finished, err := time.Parse(time.RFC3339Nano, r.Finished)
+		if err != nil {
+			return run, nil, fmt.Errorf("invalid finish time: %w", err)
+		}
+		run.finished = toNanos(finished)
+	}
+	targets := make([]targetRow, len(rec.Targets))
+	for i, t := range rec.Targets {
+		totals, err := json.Marshal(t.Totals)
+		if err != nil {
+			return run, nil, err
+		}
+		targets[i] = targetRow{t.Name, t.Task, t.Policy, observedNanos(t), isGood(t, rec.DryRun), string(totals)}
+	}
+	return run, targets, nil
+}
+
+// observedNanos returns the observation time by the target's clock, or 0 if it is unknown
+// or the task failed.
+func observedNanos(t record.Target) int64 {
+	at, err := time.Parse(time.RFC3339Nano, t.Observed)
+	if err != nil || t.Error != "" {
+		return 0
+	}
+	return toNanos(at)
+}
+
+// isGood reports whether a run succeeded on t: it has no error or critical finding,
+// and every action was done, withheld or, in a dry run, planned.
+func isGood(t record.Target, dryRun bool) bool {
+	if worst, ok := finding.Worst(t.Findings); t.Error != "" || ok && worst == finding.Critical {
+		return false
+	}
+	for _, a := range t.Actions {
+		if a.Outcome != string(plugins.Done) && !t.Withheld(a) && (!dryRun || a.Outcome != string(plugins.Planned)) {
+			return false
+		}
+	}
+	return true
+}
+
+// findRun returns the row of a run, or the zero value if there is none.
+func (w *writeTx) findRun(id string) (runRow, error) {
+	found, err := queryAll(w.ctx, w.tx, scanRun, "SELECT "+runColumns+" FROM run r WHERE r.id = ?", id)
+	if err != nil || len(found) == 0 {
+		return runRow{}, err
+	}
+	return found[0], nil
+}
+
+// indexRun inserts or replaces a run and its targets in the index tables.
+func (w *writeTx) indexRun(r runRow, targets []targetRow) error {
+	_, err := w.exec(`INSERT OR REPLACE INTO run (id, begun, ended, mode, dry, started, finished, outcome, host) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+		r.id, r.beginSeq, r.finishSeq, r.mode, r.dryRun, r.started, r.finished, r.outcome, r.host)
+	if err != nil {
+		return err
+	}
+	if _, err := w.exec("DELETE FROM run_target WHERE run = ?", r.id); err != nil {
+		return err
+	}
+	for i, t := range targets {
+		_, err := w.exec("INSERT INTO run_target (run, place, target, task, policy, observed, good, totals) VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+			r.id, i, t.target, t.task, t.policy, t.observed, t.good, t.totals)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const (
+	runColumns    = "r.id, r.begun, r.ended, r.mode, r.dry, r.started, r.finished, r.outcome, r.host"
+	targetColumns = "t.target, t.task, t.policy, t.observed, t.good, t.totals"
+)
+
+func scanRun(rows *sql.Rows) (runRow, error) {
+	var r runRow
+	err := rows.Scan(&r.id, &r.beginSeq, &r.finishSeq, &r.mode, &r.dryRun, &r.started, &r.finished, &r.outcome, &r.host)
+	return r, err
+}
+
+func (t *targetRow) scan(rows *sql.Rows, more ...any) error {
+	return rows.Scan(append([]any{&t.target, &t.task, &t.policy, &t.observed, &t.good, &t.totals}, more...)...)
+}

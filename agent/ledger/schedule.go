@@ -1,0 +1,178 @@
+package ledger
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// ErrAlreadyRun reports that a scheduled run with the same key has completed.
+var ErrFired = /*rename:ErrFired:ErrAlreadyRun*/ errors.New("this scheduled run has already completed")
+
+// ScheduledRun identifies one execution of a task on a target.
+type Firing /*rename:Firing:ScheduledRun*/ struct {
+	Target                              string
+	Task                                string // unique name of the task
+	Policy                              string // for display
+	Key                                 string // identifies the occurrence, such as its due time; empty for a manual run
+	Run                                 string // run ID
+	By/*rename:By:Holder*/ string       // host and process, for display
+	For/*rename:For:TTL*/ time.Duration // lease duration; should be several times the renewal interval
+}
+
+// String returns "TASK on TARGET".
+func (f Firing) String() string { return f.Task + " on " + f.Target }
+
+func (f Firing) validate() error {
+	for name, value := range map[string]string{"target": f.Target, "task": f.Task, "by": f.By} {
+		if err := validateField(name, value, true); err != nil {
+			return err
+		}
+	}
+	for name, value := range map[string]string{"policy": f.Policy, "key": f.Key, "run": f.Run} {
+		if err := validateField(name, value, false); err != nil {
+			return err
+		}
+	}
+	if f.For <= 0 {
+		return fmt.Errorf("the lease duration for %s must be positive, not %s", f, f.For)
+	}
+	return nil
+}
+
+// Claim acquires the lease for a scheduled run. It returns a *LeaseHeldError if the lease
+// is held, and ErrAlreadyRun if any process has completed a run with the same key.
+//
+// An unfinished run can be claimed again once its lease expires. The caller must then
+// reconcile [Ledger.OpenIntents] first, so that no action is repeated blindly.
+func (l *Ledger) Claim(ctx context.Context, f Firing) (*Lease, error) {
+	if err := f.validate(); err != nil {
+		return nil, fmt.Errorf("claiming: %w", err)
+	}
+	lease := &Lease{ledger: l, run: f, attempt: 1}
+	err := l.update(ctx, "claiming "+f.String(), func(w *writeTx) error {
+		if err := w.startAttempt(lease); err != nil {
+			return err
+		}
+		if err := w.acquireLease(lease); err != nil {
+			return err
+		}
+		_, err := w.appendJSON(row{Kind: kindClaim, Target: f.Target, Task: f.Task, Run: f.Run}, claimBody{
+			Policy: f.Policy, Key: f.Key, By: f.By, Epoch: lease.epoch, Until: lease.until.UTC().Format(time.RFC3339Nano),
+		})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return lease, nil
+}
+
+type claimBody struct {
+	Policy string `json:"policy,omitempty"`
+	Key    string `json:"key,omitempty"`
+	By     string `json:"by"`
+	Epoch  int64  `json:"epoch"`
+	Until  string `json:"until"`
+}
+
+// startAttempt marks the scheduled run as running, unless it has completed.
+func (w *writeTx) startAttempt(lease *Lease) error {
+	f := lease.run
+	if f.Key == "" {
+		return nil
+	}
+	var state, outcome string
+	var attempts int
+	err := w.tx.QueryRowContext(w.ctx, "SELECT state, outcome, attempts FROM firing WHERE target = ? AND task = ? AND key = ?",
+		f.Target, f.Task, f.Key).Scan(&state, &outcome, &attempts)
+	switch {
+	case err != nil && !errors.Is(err, sql.ErrNoRows):
+		return err
+	case state == FiringDone:
+		return fmt.Errorf("%w: %s: %s", ErrFired, f.Key, outcome)
+	}
+	lease.attempt = attempts + 1
+	_, err = w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, ?, ?, '')
+		ON CONFLICT DO UPDATE SET policy = excluded.policy, at = excluded.at, attempts = excluded.attempts, state = excluded.state, outcome = ''`,
+		f.Target, f.Task, f.Key, f.Policy, toNanos(w.now), lease.attempt, FiringRunning)
+	return err
+}
+
+// acquireLease starts a new epoch, unless the lease is held.
+func (w *writeTx) acquireLease(lease *Lease) error {
+	f := lease.run
+	var holder string
+	var epoch, until int64
+	err := w.tx.QueryRowContext(w.ctx, "SELECT epoch, holder, until FROM lease WHERE target = ? AND task = ?", f.Target, f.Task).Scan(&epoch, &holder, &until)
+	switch {
+	case err != nil && !errors.Is(err, sql.ErrNoRows):
+		return err
+	case holder != "" && until > w.now.UnixNano():
+		return &Held{By: holder, Until: fromNanos(until)}
+	}
+	lease.epoch, lease.until = epoch+1, w.now.Add(f.For)
+	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until) VALUES (?, ?, ?, ?, ?)
+		ON CONFLICT DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
+		f.Target, f.Task, lease.epoch, f.By, toNanos(lease.until))
+	return err
+}
+
+// States of a scheduled run.
+const (
+	FiringRunning = /*rename:FiringRunning:StateRunning*/ "running" // claimed and not released, possibly by a process that died
+	FiringMissed  = /*rename:FiringMissed:StateMissed*/ "missed"    // not run when due; can still be claimed to catch up
+	FiringDone    = /*rename:FiringDone:StateDone*/ "done"          // completed, with any outcome
+)
+
+// ScheduledRunStatus is the recorded state of a scheduled run.
+type Fired /*rename:Fired:ScheduledRunStatus*/ struct {
+	Target, Task, Policy, Key string
+	At                        time.Time // when it was claimed or recorded as missed, by the ledger's clock
+	Attempts                  int       // number of times it was started
+	State                     string    // StateRunning, StateMissed or StateDone
+	Outcome                   string    // the outcome passed to Release, or the reason it was missed
+}
+
+// RecordMissed records that a scheduled run did not take place. It leaves an existing
+// entry unchanged, because several agents may detect the same miss.
+func (l *Ledger) Missed /*rename:Missed:RecordMissed*/ (ctx context.Context, f Firing, reason string) error {
+	for name, value := range map[string]string{"target": f.Target, "task": f.Task, "key": f.Key, "why": reason} {
+		if err := validateField(name, value, true); err != nil {
+			return fmt.Errorf("recording a missed run of %s: %w", f, err)
+		}
+	}
+	return l.update(ctx, "recording a missed run of "+f.String(), func(w *writeTx) error {
+		added, err := w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, 0, ?, ?)
+			ON CONFLICT DO NOTHING`, f.Target, f.Task, f.Key, f.Policy, toNanos(w.now), FiringMissed, reason)
+		if err != nil || added == 0 {
+			return err
+		}
+		_, err = w.appendJSON(row{Kind: kindMissed, Target: f.Target, Task: f.Task},
+			map[string]string{"policy": f.Policy, "key": f.Key, "why": reason})
+		return err
+	})
+}
+
+// ScheduledRuns returns up to limit scheduled runs of a task on a target, newest first. A
+// limit of 0 returns all. An agent compares them with its schedule at startup.
+func (l *Ledger) Firings /*rename:Firings:ScheduledRuns*/ (ctx context.Context, target, task string, limit int) ([]Fired, error) {
+	if limit == 0 {
+		limit = -1
+	}
+	scan := func(rows *sql.Rows) (Fired, error) {
+		var f Fired
+		var at int64
+		err := rows.Scan(&f.Target, &f.Task, &f.Policy, &f.Key, &at, &f.Attempts, &f.State, &f.Outcome)
+		f.At = fromNanos(at)
+		return f, err
+	}
+	list, err := queryAll(ctx, l.db, scan, `SELECT target, task, policy, key, at, attempts, state, outcome FROM firing
+		WHERE target = ? AND task = ? ORDER BY at DESC, key DESC LIMIT ?`, target, task, limit)
+	if err != nil {
+		return nil, fmt.Errorf("reading the scheduled runs of %s on %s: %w", task, target, err)
+	}
+	return list, nil
+}

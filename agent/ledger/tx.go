@@ -1,0 +1,109 @@
+package ledger
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/sqlite"
+)
+
+// writeTx is a write transaction.
+type writeTx struct {
+	ctx context.Context
+	tx  *sql.Tx
+	now time.Time // read before waiting for the lock, so that a lease never outlasts its duration
+	tip chainTip  // last row of the audit log, including this transaction's rows
+}
+
+// update runs fn in a write transaction, exclusively across all processes, and prefixes
+// errors with op. After an error nothing has changed, unless the system failed during the
+// commit.
+func (l *Ledger) update(ctx context.Context, op string, fn func(*writeTx) error) error {
+	if l.diskFull {
+		return fmt.Errorf("%s: %w", op, ErrFull)
+	}
+	if l.readOnly {
+		return fmt.Errorf("%s: %w: it was opened for reading", op, ErrReadOnly)
+	}
+	if err := l.runTx(ctx, fn); err != nil {
+		return fmt.Errorf("%s: %w", op, sqlite.Classify(err))
+	}
+	return nil
+}
+
+func (l *Ledger) runTx(ctx context.Context, fn func(*writeTx) error) error {
+	now := l.clock()
+	select {
+	case l.writeLock <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() { <-l.writeLock }()
+	tx, err := l.db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer rollback(tx)
+	w := &writeTx{ctx: ctx, tx: tx, now: now}
+	if w.tip, err = readTip(ctx, tx); err != nil {
+		return err
+	}
+	if err := fn(w); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+// rollback ignores errors: either the transaction was committed, or the next process to
+// open the database rolls it back.
+func rollback(tx *sql.Tx) { _ = tx.Rollback() }
+
+// exec runs a statement and returns the number of rows affected.
+func (w *writeTx) exec(query string, args ...any) (int64, error) {
+	result, err := w.tx.ExecContext(w.ctx, query, args...)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
+}
+
+// queryAll runs a query and returns the result of calling scan on each row.
+func queryAll[T any](ctx context.Context, q querier, scan func(*sql.Rows) (T, error), query string, args ...any) ([]T, error) {
+	rows, err := q.QueryContext(ctx, query, args...)
+	if err != nil {
+		return nil, sqlite.Classify(err)
+	}
+	defer rows.Close()
+	var all []T
+	for rows.Next() {
+		item, err := scan(rows)
+		if err != nil {
+			return nil, sqlite.Classify(err)
+		}
+		all = append(all, item)
+	}
+	return all, sqlite.Classify(rows.Err())
+}
+
+// toNanos and fromNanos convert times to and from column values. The zero time is 0.
+func toNanos(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixNano()
+}
+
+func fromNanos(n int64) time.Time {
+	if n == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, n).UTC()
+}
+
+// querier is a *sql.DB or *sql.Tx.
+type querier interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
+}

@@ -1,0 +1,54 @@
+package ledger
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+const maxFieldBytes = 1000
+
+// validateField checks that text is a single line of printable UTF-8, because it is shown
+// on terminals and written to transcripts.
+func validateField(name, text string, required bool) error {
+	switch {
+	case required && strings.TrimSpace(text) == "":
+		return fmt.Errorf("%s is missing", name)
+	case len(text) > maxFieldBytes:
+		return fmt.Errorf("%s has %d bytes, more than %d", name, len(text), maxFieldBytes)
+	case !utf8.ValidString(text):
+		return fmt.Errorf("%s is not UTF-8", name)
+	case strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return fmt.Errorf("%s: %q contains a line break or unprintable characters", name, text)
+	}
+	return nil
+}
+
+// validateSegmentName rejects "-" and "NULL", among others, because they are read as
+// empty cells in a query response. A hold on such a segment would apply to the whole
+// target.
+func validateSegmentName(library, segment string) error {
+	for field, name := range map[string]string{"library": library, "segment": segment} {
+		if err := validateField(field, name, false); err != nil {
+			return err
+		}
+		if name != strings.TrimSpace(name) || name == "-" || strings.EqualFold(name, "NULL") {
+			return fmt.Errorf("%s: %q is not a valid name", field, name)
+		}
+	}
+	if library != "" && segment == "" {
+		return errors.New("a library requires a segment")
+	}
+	return nil
+}
+
+// splitSegmentName splits a segment of the form LIBRARY/SEGMENT if library is empty.
+func splitSegmentName(library, segment string) (string, string) {
+	library, segment = strings.TrimSpace(library), strings.TrimSpace(segment)
+	if before, after, ok := strings.Cut(segment, "/"); ok && library == "" {
+		return before, after
+	}
+	return library, segment
+}

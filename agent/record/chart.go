@@ -1,0 +1,68 @@
+package record
+
+// Chart is the data for a diagram. A timeline uses Points, Marks, Cut and Hidden; a
+// series uses Unit, Values and Limits; a window uses From, To and Rows.
+type Picture /*rename:Picture:Chart*/ struct {
+	Kind   string `json:"kind"` // timeline, series, window
+	Title  string `json:"title"`
+	Points []Dot  `json:"points"`
+	Marks  []Mark `json:"marks"`
+	Cut    int    `json:"cut"`    // index of the first retained point; 0 if none is deleted
+	Hidden int    `json:"hidden"` // points omitted from long runs with the same verdict
+
+	Unit   string  `json:"unit,omitempty"` // unit of Values and Limits
+	Values []Value `json:"values,omitempty"`
+	Limits []Limit `json:"limits,omitempty"`
+
+	From string `json:"from,omitempty"` // defaults to the start of the oldest span
+	To   string `json:"to,omitempty"`
+	Rows []Row  `json:"rows,omitempty"`
+}
+
+// Value is a point in a series. For a forecast, Low and High bound the expected range.
+type Value struct {
+	At    string   `json:"at"`
+	Value float64  `json:"value"`
+	Low   *float64 `json:"low,omitempty"`
+	High  *float64 `json:"high,omitempty"`
+}
+
+// Limit is a horizontal line in a series, such as a threshold or a capacity.
+type Limit struct {
+	Name  string  `json:"name"`
+	Value float64 `json:"value"`
+}
+
+// Row is one line of a window: a structure or a member's log.
+type Row struct {
+	Kind  string `json:"kind"` // structure, log
+	Name  string `json:"name"`
+	Text  string `json:"text,omitempty"`
+	Spans []Span `json:"spans"`
+}
+
+// Span is an interval in a row. An empty From or To extends it to that edge of the
+// window.
+type Span struct {
+	From  string `json:"from,omitempty"`
+	To    string `json:"to,omitempty"`
+	State string `json:"state"` // needed, image, active, archive, expiring, missing
+	Text  string `json:"text,omitempty"`
+}
+
+// TimelinePoint is one segment in a timeline.
+type Dot /*rename:Dot:TimelinePoint*/ struct {
+	Name string `json:"name"`
+	// when the segment was opened
+	At      string `json:"at"`
+	Verdict string `json:"verdict"`
+	State   string `json:"state"`
+}
+
+// Mark is a recovery point in a timeline. Point is the index of its segment in
+// Chart.Points.
+type Mark struct {
+	Kind  string `json:"kind"`
+	Point int    `json:"point"`
+	At    string `json:"at"`
+}

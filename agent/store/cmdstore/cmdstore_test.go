@@ -1,0 +1,226 @@
+package cmdstore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/store"
+)
+
+const fakeArchiveArg = "site-archive-for-test"
+
+// fakeArchive implements the archive commands on a directory. Its arguments are MODE DIR
+// KEY [SHA256].
+func fakeArchive(args []string) int {
+	mode, file := args[0], filepath.Join(args[1], args[2])
+	content, err := []byte(nil), error(nil)
+	switch mode {
+	case "archive":
+		if content, err = io.ReadAll(os.Stdin); err == nil {
+			err = os.WriteFile(file, content, 0o600)
+		}
+	case "verify":
+		if content, err = os.ReadFile(file); err == nil && digestOf(content) != args[3] {
+			err = errors.New("digest mismatch")
+		}
+	case "restore":
+		if content, err = os.ReadFile(file); err == nil {
+			_, err = os.Stdout.Write(content)
+		}
+	case "half":
+		_, err = io.ReadFull(os.Stdin, make([]byte, 10))
+	case "noise":
+		_, err = os.Stdout.Write(bytes.Repeat([]byte("noise "), 1<<20))
+		err = errors.Join(err, errors.New("no space"))
+	case "wait":
+		time.Sleep(time.Hour)
+	case "environment":
+		err = fmt.Errorf("%q", os.Environ())
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 3
+	}
+	return 0
+}
+
+// testConfig returns a configuration whose commands run fakeArchive in the given modes.
+func testConfig(t *testing.T, dir, archive, verify, restore string, change ...func(*Config)) Config {
+	t.Helper()
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	config := Config{
+		Name: "tsm", Path: filepath.Join(t.TempDir(), "manifests"),
+		Archive: []string{binary, fakeArchiveArg, archive, dir, "{key}"},
+		Verify:  []string{binary, fakeArchiveArg, verify, dir, "{key}", "{sha256}"},
+		Restore: []string{binary, fakeArchiveArg, restore, dir, "{key}"},
+	}
+	for _, c := range change {
+		c(&config)
+	}
+	return config
+}
+
+// newStore returns a store and the directory of its fake archive.
+func newStore(t *testing.T, archive, verify, restore string, change ...func(*Config)) (*store.Repository, string) {
+	t.Helper()
+	dir := t.TempDir()
+	repo, err := New(testConfig(t, dir, archive, verify, restore, change...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return repo, dir
+}
+
+func TestPutVerifyRestore(t *testing.T) {
+	s, dir := newStore(t, "archive", "verify", "restore")
+	content := bytes.Repeat([]byte("0123456789abcdef"), 1<<12)
+	c := put(t, s, content)
+	if again := put(t, s, content); again != c || onlyCopy(t, s) != c {
+		t.Errorf("%+v and %+v", again, c)
+	}
+	if err := s.Verify(t.Context(), c); err != nil {
+		t.Error(err)
+	}
+	if got, err := readCopy(s, c); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("restored %d bytes, %v", len(got), err)
+	}
+	files, err := filepath.Glob(filepath.Join(dir, "*"))
+	if err != nil || len(files) != 1 {
+		t.Fatal(files, err)
+	}
+	damaged := bytes.Clone(content)
+	damaged[len(damaged)/2] ^= 1
+	if err := os.WriteFile(files[0], damaged, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, err = readCopy(s, c)
+	assertErrorIs(t, err, store.ErrDamaged)
+	assertErrorIs(t, s.Verify(t.Context(), c), store.ErrDamaged)
+	if onlyCopy(t, s).Verified {
+		t.Error("listed as verified")
+	}
+	put(t, s, content)
+	if !onlyCopy(t, s).Verified {
+		t.Error("not verified after a second Put")
+	}
+}
+
+func TestCommandFailure(t *testing.T) {
+	for _, test := range []struct {
+		archive, verify, want string
+	}{
+		{"half", "verify", "before reading all input"},
+		{"noise", "verify", "exit status 3"},
+		{"none", "verify", "damaged"}, // exits with status 0 without reading
+		{"archive", "noise", "damaged"},
+		{"environment", "verify", "exit status 3"},
+	} {
+		s, _ := newStore(t, test.archive, test.verify, "restore")
+		_, err := s.Put(t.Context(), testSegment, testMetadata, bytes.NewReader(make([]byte, 4<<20)))
+		if err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %.300v, want %q", test.archive, err, test.want)
+		}
+		if len(fmt.Sprint(err)) > 2*maxOutput+1000 {
+			t.Errorf("%s: an error of %d bytes", test.archive, len(err.Error()))
+		}
+		if copies, errs := listAll(s, ""); len(copies)+len(errs) != 0 {
+			t.Errorf("%s: %+v, %v", test.archive, copies, errs)
+		}
+	}
+}
+
+func TestCommandTimeout(t *testing.T) {
+	short := func(s *Config) { s.Timeout = 50 * time.Millisecond }
+	s, _ := newStore(t, "wait", "wait", "wait", short)
+	_, err := s.Put(t.Context(), testSegment, testMetadata, strings.NewReader("content"))
+	assertErrorIs(t, err, context.DeadlineExceeded)
+	b := backend{testConfig(t, t.TempDir(), "wait", "wait", "wait", short)}
+	err = b.Verify(t.Context(), testManifest(), false)
+	if assertErrorIs(t, err, context.DeadlineExceeded); errors.Is(err, store.ErrDamaged) {
+		t.Errorf("a timeout was reported as damage: %v", err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	b.config.Timeout = time.Hour
+	content, err := b.Open(ctx, testManifest())
+	if err != nil {
+		t.Fatal(err)
+	}
+	cancel()
+	_, err = content.Read(make([]byte, 1))
+	assertErrorIs(t, err, context.Canceled)
+	if err := content.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCloseBeforeEOF(t *testing.T) {
+	s, _ := newStore(t, "archive", "verify", "restore")
+	c := put(t, s, make([]byte, 4<<20))
+	content, err := s.Open(t.Context(), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadFull(content, make([]byte, 10)); err != nil {
+		t.Error(err)
+	}
+	if err := content.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestCommandEnvironment(t *testing.T) {
+	t.Setenv("DB_PASSWORD", "swordfish")
+	t.Setenv("DSM_DIR", "dsm")
+	s, _ := newStore(t, "environment", "verify", "restore", func(s *Config) { s.Env = []string{"DSM_DIR"} })
+	_, err := s.Put(t.Context(), testSegment, testMetadata, strings.NewReader("content"))
+	if text := fmt.Sprint(err); strings.Contains(text, "swordfish") || !strings.Contains(text, "DSM_DIR=dsm") {
+		t.Error(text)
+	}
+}
+
+func TestArguments(t *testing.T) {
+	absolute := filepath.Join(t.TempDir(), "dsmc")
+	for _, bad := range [][]string{nil, {"dsmc"}, {absolute, "{size}"}, {absolute, "{sha256}"}, {absolute, "a\x00b"}} {
+		if validateArgs("archive", bad, archivePlaceholders) == nil {
+			t.Errorf("%q was accepted", bad)
+		}
+	}
+	m := testManifest()
+	got, err := expandArgs([]string{absolute, "--name={queue_manager}/{library}/{segment}", "-x", "{sha256}:{bytes}", "$({key})"}, m)
+	want := []string{absolute, "--name=ORDERS/QMORDERS/AMQA000007", "-x", m.SHA256 + ":102821888", "$(ORDERS.QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7)"}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("%q, %v", got, err)
+	}
+	m.Segment = "-rf"
+	_, err = expandArgs([]string{absolute, "{segment}"}, m)
+	assertErrorIs(t, err, store.ErrInvalidSegment)
+	for _, s := range []Config{{}, {Name: "x", Path: "y"}} {
+		if _, err := New(s); err == nil {
+			t.Errorf("%+v was accepted", s)
+		}
+	}
+}
+
+func TestCopiesCannotBeRemoved(t *testing.T) {
+	s, _ := newStore(t, "archive", "verify", "restore")
+	c := put(t, s, []byte("content"))
+	assertErrorIs(t, s.Remove(t.Context(), c), store.ErrRemoveUnsupported)
+	if onlyCopy(t, s) != c {
+		t.Error("the copy is no longer listed")
+	}
+	if _, ok := s.Pruner(); ok {
+		t.Error("a command store has a Pruner")
+	}
+}

@@ -1,0 +1,193 @@
+package cmdstore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/internal/procgroup"
+)
+
+// The placeholders allowed in command arguments. The size and digest are not yet known
+// when the archive command starts.
+var (
+	archivePlaceholders = []string{"queue_manager", "library", "segment", "opened", "closed", "key"}
+	allPlaceholders     = append(slices.Clone(archivePlaceholders), "bytes", "sha256")
+)
+
+var placeholderPattern = regexp.MustCompile(`\{[^{}]*\}`)
+
+// validateArgs checks a command line. The program must have an absolute path, so that
+// PATH cannot decide which program receives message data.
+func validateArgs(name string, args, known []string) error {
+	if len(args) == 0 || !filepath.IsAbs(args[0]) {
+		return fmt.Errorf("command %s: the first element must be the absolute path of a program", name)
+	}
+	var errs []error
+	for _, arg := range args {
+		for _, p := range placeholderPattern.FindAllString(arg, -1) {
+			if !slices.Contains(known, strings.Trim(p, "{}")) {
+				errs = append(errs, fmt.Errorf("command %s: unknown placeholder %s; use {%s}", name, p, strings.Join(known, "}, {")))
+			}
+		}
+		if strings.ContainsRune(arg, 0) {
+			errs = append(errs, fmt.Errorf("command %s: an argument contains a NUL byte", name))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// expandArgs replaces placeholders with values from m. It rejects a value that would turn
+// an argument into an option.
+func expandArgs(args []string, m store.Manifest) ([]string, error) {
+	values := map[string]string{
+		"queue_manager": m.QueueManager, "library": m.Library, "segment": m.Segment, "opened": m.Opened, "closed": m.Closed,
+		"key": m.Key(), "bytes": strconv.FormatInt(m.Bytes, 10), "sha256": m.SHA256,
+	}
+	expanded := make([]string, len(args))
+	for i, arg := range args {
+		expanded[i] = placeholderPattern.ReplaceAllStringFunc(arg, func(p string) string { return values[strings.Trim(p, "{}")] })
+		if strings.HasPrefix(expanded[i], "-") && !strings.HasPrefix(arg, "-") {
+			return nil, fmt.Errorf("%w: argument %q would expand to the option %q", store.ErrInvalidSegment, arg, expanded[i])
+		}
+	}
+	return expanded, nil
+}
+
+const (
+	// maxOutput is how many bytes of a command's output are kept for error messages.
+	maxOutput = 4 << 10
+	// waitDelay is how long to wait for the output pipes to close after a command exits.
+	waitDelay = 5 * time.Second
+)
+
+// command prepares a command with expanded arguments and a minimal environment. Its whole
+// process group is killed when ctx is done.
+func (b backend) command(ctx context.Context, args []string, m store.Manifest) (*exec.Cmd, error) {
+	expanded, err := expandArgs(args, m)
+	if err != nil {
+		return nil, err
+	}
+	cmd := exec.CommandContext(ctx, expanded[0], expanded[1:]...) //nolint:gosec // the operator's own program, without a shell
+	cmd.Env = []string{}                                          // nil would inherit everything
+	for _, name := range slices.Concat(defaultEnv(), b.config.Env) {
+		if value, ok := os.LookupEnv(name); ok {
+			cmd.Env = append(cmd.Env, name+"="+value)
+		}
+	}
+	cmd.WaitDelay = waitDelay
+	procgroup.Own(cmd)
+	return cmd, nil
+}
+
+// run runs a command to completion. A non-zero exit status wraps *exec.ExitError.
+func (b backend) run(ctx context.Context, name string, args []string, m store.Manifest, input io.Reader) error {
+	cmdCtx, cancel := context.WithTimeout(ctx, b.config.Timeout)
+	defer cancel()
+	cmd, err := b.command(cmdCtx, args, m)
+	if err != nil {
+		return err
+	}
+	output := &prefixBuffer{}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, output, output
+	return b.wrapError(cmdCtx, name, cmd.Run(), output)
+}
+
+// wrapError adds the command's name and output to err.
+func (b backend) wrapError(ctx context.Context, name string, err error, output *prefixBuffer) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return fmt.Errorf("command %s timed out: %w: %s", name, ctx.Err(), output)
+	case ctx.Err() != nil:
+		return fmt.Errorf("command %s: %w", name, ctx.Err())
+	}
+	return fmt.Errorf("command %s: %w: %s", name, err, output)
+}
+
+// start starts a command and returns a reader for its standard output.
+func (b backend) start(ctx context.Context, name string, args []string, m store.Manifest) (*process, error) {
+	cmdCtx, cancel := context.WithTimeout(ctx, b.config.Timeout)
+	cmd, err := b.command(cmdCtx, args, m)
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	p := &process{stderr: &prefixBuffer{}, cancel: cancel}
+	cmd.Stderr = p.stderr
+	stdout, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		cancel()
+		return nil, fmt.Errorf("command %s: %w", name, err)
+	}
+	p.stdout = stdout
+	p.wait = func() error { return b.wrapError(cmdCtx, name, cmd.Wait(), p.stderr) }
+	return p, nil
+}
+
+// process reads a command's standard output. It returns io.EOF only if the command
+// succeeds.
+type process struct {
+	stdout io.Reader
+	stderr *prefixBuffer
+	wait   func() error
+	cancel context.CancelFunc
+	err    error // final result of Read; nil while the command may be running
+}
+
+func (p *process) Read(b []byte) (int, error) {
+	if p.err != nil {
+		return 0, p.err
+	}
+	n, err := p.stdout.Read(b)
+	if err == nil {
+		return n, nil
+	}
+	p.err = p.wait()
+	if p.err == nil {
+		p.err = err
+	}
+	return n, p.err
+}
+
+// Close kills the command if it is still running.
+func (p *process) Close() error {
+	p.cancel()
+	if p.err == nil {
+		p.err = errors.New("the output of the command was closed")
+		_ = p.wait() // the command was just killed, so an error is expected
+	}
+	return nil
+}
+
+// prefixBuffer keeps the first maxOutput bytes written to it.
+type prefixBuffer struct{ buf bytes.Buffer }
+
+func (p *prefixBuffer) Write(b []byte) (int, error) {
+	p.buf.Write(b[:min(len(b), maxOutput-p.buf.Len())])
+	return len(b), nil
+}
+
+// String returns the output as a quoted string, because it may contain control
+// characters.
+func (p *prefixBuffer) String() string {
+	if text := strings.TrimSpace(p.buf.String()); text != "" {
+		return fmt.Sprintf("%q", text)
+	}
+	return "no output"
+}

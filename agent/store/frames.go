@@ -1,0 +1,314 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// castagnoli is the table for the checksum of a compressed file. The SHA-256 covers only
+// the uncompressed content, and different files can decode to the same content. The CRC
+// detects a flipped bit anywhere in the file.
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// checksum is a running CRC-32C.
+type checksum uint32
+
+func (c *checksum) add(b []byte) { *c = checksum(crc32.Update(uint32(*c), castagnoli, b)) }
+
+func (c checksum) String() string { return fmt.Sprintf("%08x", uint32(c)) }
+
+// frameWriter writes content as zstd frames followed by a seek table.
+type frameWriter struct {
+	dst   *fileWriter
+	sum   countingHash // of the uncompressed content
+	crc   checksum
+	table seekTable
+}
+
+// writeFrames compresses src into frames of m.FrameBytes, each with its own checksum, and
+// sets the size and digest fields of m.
+func writeFrames(ctx context.Context, dst *fileWriter, m *Manifest, lowPriority bool, src io.Reader) error {
+	w := &frameWriter{dst: dst, sum: countingHash{hash: sha256.New()}}
+	err := w.copy(ctx, m.FrameBytes, lowPriority, src)
+	m.Bytes, m.SHA256, m.StoredBytes, m.StoredCRC32C = w.sum.bytes, w.sum.digest(), dst.off, w.crc.String()
+	return err
+}
+
+// copy writes all of src as frames and appends the seek table.
+func (w *frameWriter) copy(ctx context.Context, size int64, lowPriority bool, src io.Reader) error {
+	err := sharedPool.run(ctx, pipeline{
+		lowPriority: lowPriority,
+		read:        func(f *frame) error { return w.read(ctx, f, size, src) },
+		process: func(c *codec, f *frame) (err error) {
+			f.compressed, err = c.encode(f.plain, f.compressed)
+			return err
+		},
+		consume: w.writeFrame,
+	})
+	if err != nil {
+		return err
+	}
+	return w.write(w.table.encode())
+}
+
+// read fills a frame. It hashes each block while it is still in the CPU cache.
+func (w *frameWriter) read(ctx context.Context, f *frame, size int64, src io.Reader) error {
+	for int64(len(f.plain)) < size {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		filled := len(f.plain)
+		n, err := src.Read(f.buffer[filled:min(int64(filled+blockSize), size)])
+		f.plain = f.buffer[:filled+n]
+		_, _ = w.sum.Write(f.plain[filled:]) // never fails
+		if errors.Is(err, io.EOF) && len(f.plain) > 0 {
+			return nil // the next read returns io.EOF again
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *frameWriter) writeFrame(f *frame) error {
+	w.table = append(w.table, seekTableEntry{uint32(len(f.compressed)), uint32(len(f.plain))}) //nolint:gosec // a frame is small
+	return w.write(f.compressed)
+}
+
+func (w *frameWriter) write(b []byte) error {
+	w.crc.add(b)
+	_, err := w.dst.Write(b)
+	return err
+}
+
+// frameFile is an open compressed file and its seek table.
+type frameFile struct {
+	fsys.File
+	want  Manifest
+	table seekTable
+	next  int      // index of the next frame
+	off   int64    // file offset of the next frame
+	crc   checksum // of the bytes read so far
+}
+
+// openFrames reads the seek table of f. It returns ErrDamaged if the table does not match
+// m.
+func openFrames(f fsys.File, m Manifest) (*frameFile, error) {
+	frames := (m.Bytes-1)/m.FrameBytes + 1
+	tableOffset := m.StoredBytes - seekTableSize(min(frames, m.StoredBytes))
+	damaged := func(err error) error {
+		return fmt.Errorf("%w: seek table of %d frames at file offset %d: %w", ErrDamaged, frames, tableOffset, err)
+	}
+	if tableOffset < 0 {
+		return nil, damaged(errSeekTable)
+	}
+	buf := make([]byte, seekTableSize(frames))
+	if _, err := f.ReadAt(buf, tableOffset); err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	table, err := parseSeekTable(buf)
+	if err == nil {
+		err = table.check(m, tableOffset)
+	}
+	if err != nil {
+		return nil, damaged(err)
+	}
+	return &frameFile{File: f, want: m, table: table}, nil
+}
+
+// check verifies that the frames add up to the content size in m and end at tableOffset.
+func (t seekTable) check(m Manifest, tableOffset int64) error {
+	remaining := m.Bytes
+	for i, f := range t {
+		tableOffset -= int64(f.compressed)
+		if want := min(remaining, m.FrameBytes); int64(f.plain) != want || f.compressed == 0 || int64(f.compressed) > maxCompressedFrame {
+			return fmt.Errorf("frame %d has %d bytes (%d compressed) instead of %d: %w", i+1, f.plain, f.compressed, want, errSeekTable)
+		}
+		remaining -= int64(f.plain)
+	}
+	if tableOffset != 0 || remaining != 0 {
+		return fmt.Errorf("the frames end %d bytes before the table: %w", tableOffset, errSeekTable)
+	}
+	return nil
+}
+
+// maxCompressedFrame is the size of an incompressible frame, including block overhead.
+const maxCompressedFrame = frameBytes + frameBytes/1024 + 64
+
+// read returns the next compressed frame. I/O errors are not reported as ErrDamaged.
+func (r *frameFile) read(compressed []byte) ([]byte, error) {
+	if r.next == len(r.table) {
+		return compressed, r.checkAtEOF()
+	}
+	size := int(r.table[r.next].compressed)
+	if cap(compressed) < size {
+		compressed = make([]byte, 0, maxCompressedFrame)
+	}
+	n, err := r.ReadAt(compressed[:size], r.off)
+	if n < size {
+		if errors.Is(err, io.EOF) {
+			err = r.damaged(r.next, errors.New("unexpected end of file"))
+		}
+		return compressed, err
+	}
+	compressed = compressed[:size]
+	r.crc.add(compressed)
+	r.next, r.off = r.next+1, r.off+int64(size)
+	return compressed, nil
+}
+
+// checkAtEOF returns io.EOF if the file's checksum matches the manifest.
+func (r *frameFile) checkAtEOF() error {
+	r.crc.add(r.table.encode())
+	if got := r.crc.String(); got != r.want.StoredCRC32C {
+		return fmt.Errorf("%w: the CRC-32C of its file is %s instead of %s", ErrDamaged, got, r.want.StoredCRC32C)
+	}
+	return io.EOF
+}
+
+// decode decompresses frame i.
+func (r *frameFile) decode(c *codec, i int, compressed, plain []byte) ([]byte, error) {
+	plain, err := c.decode(compressed, plain[:0:r.table[i].plain])
+	if err == nil && len(plain) != int(r.table[i].plain) {
+		err = fmt.Errorf("decompressed to %d bytes instead of %d", len(plain), r.table[i].plain)
+	}
+	if err != nil {
+		return plain, r.damaged(i, err)
+	}
+	return plain, nil
+}
+
+func (r *frameFile) damaged(i int, err error) error {
+	var offset int64
+	for _, f := range r.table[:i] {
+		offset += int64(f.compressed)
+	}
+	return fmt.Errorf("%w: frame %d of %d (%d bytes at file offset %d, content offset %d): %w",
+		ErrDamaged, i+1, len(r.table), r.table[i].compressed, offset, int64(i)*r.want.FrameBytes, err)
+}
+
+// verifyFrames decompresses all frames in parallel and compares the content with the
+// manifest.
+func verifyFrames(ctx context.Context, r *frameFile, lowPriority bool) error {
+	sum := sha256.New()
+	err := sharedPool.run(ctx, pipeline{
+		lowPriority: lowPriority,
+		read: func(f *frame) (err error) {
+			f.index = r.next
+			f.compressed, err = r.read(f.compressed)
+			return err
+		},
+		process: func(c *codec, f *frame) (err error) {
+			f.plain, err = r.decode(c, f.index, f.compressed, f.buffer)
+			return err
+		},
+		consume: func(f *frame) error {
+			_, err := sum.Write(f.plain)
+			return err
+		},
+	})
+	if err != nil {
+		return err
+	}
+	if got := hex.EncodeToString(sum.Sum(nil)); got != r.want.SHA256 {
+		return fmt.Errorf("%w: its SHA-256 is %s instead of %s", ErrDamaged, got, r.want.SHA256)
+	}
+	return nil
+}
+
+// frameReader decompresses frames sequentially. It does not use the pool, because a slow
+// consumer would starve other pipelines of frames.
+type frameReader struct {
+	*frameFile
+	codec      codec
+	compressed []byte
+	buffer     []byte
+	plain      []byte // unread part of the current frame
+}
+
+func (r *frameReader) Read(b []byte) (int, error) {
+	for len(r.plain) == 0 {
+		i := r.next
+		compressed, err := r.read(r.compressed)
+		r.compressed = compressed[:0]
+		if err != nil {
+			return 0, err
+		}
+		if r.buffer == nil {
+			r.buffer = make([]byte, 0, min(r.want.FrameBytes, r.want.Bytes))
+		}
+		if r.plain, err = r.decode(&r.codec, i, compressed, r.buffer); err != nil {
+			r.plain = nil
+			return 0, err
+		}
+	}
+	n := copy(b, r.plain)
+	r.plain = r.plain[n:]
+	return n, nil
+}
+
+// A compressed file uses the zstd seekable format (contrib/seekable_format in the zstd
+// source): independent frames, followed by a table of their sizes in a skippable frame.
+// Numbers are little-endian.
+const (
+	seekSkippable = 0x184D2A5E // magic number of the skippable frame
+	seekMagic     = 0x8F92EAB1 // last four bytes of the file
+	seekEntrySize = 8
+	seekOverhead  = 8 + 9 // header and footer
+)
+
+// seekTable lists the frames of a file in order.
+type seekTable []seekTableEntry
+
+// seekEntrySize holds the sizes of one frame, in bytes.
+type seekTableEntry struct {
+	compressed uint32
+	plain      uint32
+}
+
+// seekTableSize returns the encoded size of a table with the given number of frames.
+func seekTableSize(frames int64) int64 { return seekOverhead + frames*seekEntrySize }
+
+// encode returns the table in file format. It omits the optional checksums: each frame
+// has its own, and the manifest has one for the file.
+func (t seekTable) encode() []byte {
+	buf := make([]byte, 0, seekTableSize(int64(len(t))))
+	buf = binary.LittleEndian.AppendUint32(buf, seekSkippable)
+	buf = binary.LittleEndian.AppendUint32(buf, uint32(len(t)*seekEntrySize+9)) //nolint:gosec // 2^28 frames are a petabyte
+	for _, f := range t {
+		buf = binary.LittleEndian.AppendUint32(buf, f.compressed)
+		buf = binary.LittleEndian.AppendUint32(buf, f.plain)
+	}
+	buf = binary.LittleEndian.AppendUint32(buf, uint32(len(t))) //nolint:gosec // as above
+	buf = append(buf, 0)
+	return binary.LittleEndian.AppendUint32(buf, seekMagic)
+}
+
+var errSeekTable = errors.New("invalid seek table")
+
+// parseSeekTable accepts only the exact output of [seekTable.encode].
+func parseSeekTable(buf []byte) (seekTable, error) {
+	frames := (len(buf) - seekOverhead) / seekEntrySize
+	if frames < 0 {
+		return nil, errSeekTable
+	}
+	table := make(seekTable, frames)
+	for i := range table {
+		entry := buf[8+i*seekEntrySize:]
+		table[i] = seekTableEntry{binary.LittleEndian.Uint32(entry), binary.LittleEndian.Uint32(entry[4:])}
+	}
+	if !bytes.Equal(table.encode(), buf) {
+		return nil, errSeekTable
+	}
+	return table, nil
+}

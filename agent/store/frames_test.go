@@ -1,0 +1,259 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/klauspost/compress/zstd"
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+)
+
+// Content round-trips for sizes around the frame size and for different reader
+// behaviours.
+func TestFrames(t *testing.T) {
+	const size = 1 << 10
+	for _, length := range []int{1, size - 1, size, size + 1, 3 * size, 7*size + 13} {
+		for name, source := range map[string]func(io.Reader) io.Reader{
+			"plain": func(r io.Reader) io.Reader { return r }, "one byte": iotest.OneByteReader, "with its end": iotest.DataErrReader,
+		} {
+			t.Run(fmt.Sprint(length, name), func(t *testing.T) {
+				files := crashtest.New()
+				repo, content := newStoreOn(files, true), randomBytes(1, length)
+				c, err := repo.Put(t.Context(), extent("S0000007.LOG"), Facts{Bytes: int64(length)}, source(bytes.NewReader(content)))
+				if err != nil || c.Bytes != int64(length) || c.SHA256 != digestOf(content) {
+					t.Fatalf("%+v, %v", c, err)
+				}
+				if err := repo.Verify(t.Context(), c); err != nil {
+					t.Error(err)
+				}
+				if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
+					t.Errorf("restored %d bytes, %v", len(got), err)
+				}
+				assertSeekTable(t, repo, c, (length+size-1)/size)
+			})
+		}
+	}
+}
+
+// assertSeekTable checks that the file ends with a seek table and that each frame decodes
+// independently.
+func assertSeekTable(t *testing.T, repo *Repository, c recovery.Copy, frames int) {
+	t.Helper()
+	m, err := repo.find(identityOf(c))
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := readContentFile(t, repo, m)
+	table, err := parseSeekTable(file[len(file)-int(seekTableSize(int64(frames))):])
+	if err != nil || len(table) != frames {
+		t.Fatalf("%d frames, %v", len(table), err)
+	}
+	offset := uint32(0)
+	for i, f := range table {
+		plain, err := (&codec{}).decode(file[offset:offset+f.compressed], make([]byte, 0, frameBytes))
+		if err != nil || len(plain) != int(f.plain) {
+			t.Errorf("frame %d holds %d bytes, %v", i, len(plain), err)
+		}
+		offset += f.compressed
+	}
+}
+
+func readContentFile(tb testing.TB, repo *Repository, m Manifest) []byte {
+	tb.Helper()
+	f, err := repo.files.Open(m.contentPath())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	b, err := io.ReadAll(io.NewSectionReader(f, 0, m.StoredBytes))
+	if err := errors.Join(err, f.Close()); err != nil {
+		tb.Fatal(err)
+	}
+	return b
+}
+
+// Any zstd decoder can read a compressed copy without mqhk.
+func TestFramesAreZstd(t *testing.T) {
+	repo := newStore(t, withCompression)
+	content := append(randomBytes(2, 9<<20), make([]byte, 1<<20)...)
+	put(t, repo, extent("S0000007.LOG"), Facts{}, content)
+	path := globStore(t, repo, "*.zst")[0]
+	f, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	z, err := zstd.NewReader(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer z.Close()
+	if got, err := io.ReadAll(z); errors.Join(err, f.Close()) != nil || !bytes.Equal(got, content) {
+		t.Errorf("%d bytes, %v", len(got), err)
+	}
+	program, err := exec.LookPath("zstd")
+	if err != nil {
+		t.Skip("zstd is not installed")
+	}
+	if output, err := exec.CommandContext(t.Context(), program, "-t", path).CombinedOutput(); err != nil {
+		t.Errorf("zstd -t: %v: %s", err, output)
+	}
+	if got, err := exec.CommandContext(t.Context(), program, "-dc", path).Output(); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("zstd -dc: %d bytes, %v", len(got), err)
+	}
+}
+
+func TestLegacySingleStream(t *testing.T) {
+	repo := newStore(t, withCompression)
+	content := randomBytes(3, 5<<20)
+	c := putSingleStream(t, repo, receiver("AMQA000007"), testMetadata(), content)
+	if got := onlyCopy(t, repo); got != c {
+		t.Errorf("listed %+v", got)
+	}
+	if err := repo.Verify(t.Context(), c); err != nil {
+		t.Error(err)
+	}
+	if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("restored %d bytes, %v", len(got), err)
+	}
+	if again := put(t, repo, receiver("AMQA000007"), testMetadata(), content); again != c {
+		t.Errorf("put again: %+v", again)
+	}
+}
+
+// A flipped bit is detected anywhere in the file, including in the seek table and in
+// bytes that zstd ignores.
+func TestAnyFlippedBitIsDetected(t *testing.T) {
+	content := append(randomBytes(4, 5000), make([]byte, 3000)...)
+	files := crashtest.New()
+	repo := newStoreOn(files, true)
+	c := put(t, repo, extent("S0000007.LOG"), Facts{}, content)
+	m, err := repo.find(identityOf(c))
+	if err != nil {
+		t.Fatal(err)
+	}
+	intact := readContentFile(t, repo, m)
+	table := len(intact) - int(seekTableSize(8))
+	rapid.Check(t, func(rt *rapid.T) {
+		bit := rapid.IntRange(0, 8*len(intact)-1).Draw(rt, "bit")
+		changed := bytes.Clone(intact)
+		changed[bit/8] ^= 1 << (bit % 8)
+		files.Put(m.contentPath(), changed)
+		for _, err := range []error{repo.Verify(t.Context(), c), errorOf(readCopy(repo, c))} {
+			requireErrorIs(rt, err, ErrDamaged)
+			if bit/8 >= table && !strings.Contains(err.Error(), "seek table") {
+				rt.Fatalf("bit %d of the table: %v", bit, err)
+			}
+		}
+	})
+	files.Put(m.contentPath(), intact)
+	if err := repo.Verify(t.Context(), c); err != nil {
+		t.Error(err)
+	}
+}
+
+func errorOf(_ []byte, err error) error { return err }
+
+func TestDamageErrorLocatesFrame(t *testing.T) {
+	files := crashtest.New()
+	repo := newStoreOn(files, true)
+	c := put(t, repo, extent("S0000007.LOG"), Facts{}, randomBytes(5, 4<<10))
+	m, err := repo.find(identityOf(c))
+	if err != nil {
+		t.Fatal(err)
+	}
+	intact := readContentFile(t, repo, m)
+	table, err := parseSeekTable(intact[len(intact)-int(seekTableSize(4)):])
+	if err != nil {
+		t.Fatal(err)
+	}
+	offset := table[0].compressed + table[1].compressed
+	files.Put(m.contentPath(), append(append(bytes.Clone(intact[:offset+9]), intact[offset+9]^1), intact[offset+10:]...))
+	want := fmt.Sprintf("frame 3 of 4 (%d bytes at file offset %d, content offset 2048)", table[2].compressed, offset)
+	for _, err := range []error{repo.Verify(t.Context(), c), errorOf(readCopy(repo, c))} {
+		if assertErrorIs(t, err, ErrDamaged); !strings.Contains(err.Error(), want) {
+			t.Errorf("%v does not contain %q", err, want)
+		}
+	}
+}
+
+func TestFrameReadErrorIsNotDamage(t *testing.T) {
+	files, errInjected := crashtest.New(), errors.New("broken")
+	repo := newStoreOn(files, true)
+	c := put(t, repo, extent("S0000007.LOG"), Facts{}, randomBytes(6, 6<<10))
+	for reads := range 7 { // the table, and six frames
+		remaining := reads
+		files.Fault(func(op crashtest.Op) error {
+			if op.Kind != crashtest.Read || strings.HasSuffix(op.Name, manifestSuffix) {
+				return nil
+			}
+			if remaining--; remaining < 0 {
+				return errInjected
+			}
+			return nil
+		})
+		err := repo.Verify(t.Context(), c)
+		if !errors.Is(err, errInjected) || errors.Is(err, ErrDamaged) {
+			t.Errorf("after %d reads: %v", reads, err)
+		}
+		files.Fault(nil)
+	}
+	if !onlyCopy(t, repo).Verified {
+		t.Error("a read error marked the copy as damaged")
+	}
+}
+
+func FuzzParseSeekTable(f *testing.F) {
+	f.Add(seekTable{}.encode())
+	f.Add(seekTable{{1, 2}, {3, 4}}.encode())
+	f.Add([]byte("^*M\x18"))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		table, err := parseSeekTable(text)
+		if err == nil && (!bytes.Equal(table.encode(), text) || seekTableSize(int64(len(table))) != int64(len(text))) {
+			t.Errorf("%d bytes are %v", len(text), table)
+		}
+	})
+}
+
+// Any file either decodes to the content in the manifest or is reported as damaged.
+func FuzzFrames(f *testing.F) {
+	content := randomBytes(7, 2500)
+	files := crashtest.New()
+	repo := newStoreOn(files, true)
+	c := putCurrent(f, repo, extent("S0000007.LOG"), Facts{}, content)
+	m, err := repo.find(identityOf(c))
+	if err != nil {
+		f.Fatal(err)
+	}
+	intact := readContentFile(f, repo, m)
+	f.Add(intact)
+	f.Add(intact[:len(intact)/2])
+	f.Add(append(bytes.Clone(intact[10:]), intact[:10]...))
+	f.Fuzz(func(t *testing.T, file []byte) {
+		files := crashtest.New()
+		files.Put("file", file)
+		m := m
+		m.StoredBytes = int64(len(file)) // pass the size check
+		opened, err := openContent(files, "file", m)
+		if err == nil {
+			var got []byte
+			got, err = io.ReadAll(opened)
+			if err == nil && !bytes.Equal(got, content) {
+				t.Errorf("read %d bytes of wrong content", len(got))
+			}
+			err = errors.Join(err, opened.Close())
+		}
+		verifyErr := fileBackend{files: files}.verifyFramedFile(t.Context(), m, "file", false)
+		if (err == nil) != (verifyErr == nil) || err != nil && !errors.Is(err, ErrDamaged) {
+			t.Errorf("read with %v, verified with %v", err, verifyErr)
+		}
+	})
+}

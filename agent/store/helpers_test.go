@@ -1,0 +1,219 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"flag"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+	"go.uber.org/goleak"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+)
+
+var update = flag.Bool("update", false, "update golden files")
+
+// TestMain also runs the child processes that some tests start.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 {
+		switch os.Args[1] {
+		case putChildArg:
+			os.Exit(putChild(os.Args[2:]))
+		case memoryChildArg:
+			os.Exit(memoryChild(os.Args[2:]))
+		}
+	}
+	goleak.VerifyTestMain(m)
+}
+
+var testTime = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+
+func clock() time.Time { return testTime }
+
+// receiver returns a detached receiver of ORDERS.
+func receiver(name string) recovery.Segment {
+	return recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: name}, State: recovery.Online}
+}
+
+// extent returns a complete log extent of ORDERS.
+func extent(name string) recovery.Segment {
+	return recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Name: name}, State: recovery.Online}
+}
+
+func testMetadata() Facts {
+	return Facts{
+		Opened: "2026-05-27-12.20.00.000000", Closed: "2026-05-27-13.59.00.000000", First: "9120044", Last: "9531915", Run: "run-1",
+		Marks: []RecoveryPoint{{"restart", "AMQA000010", "2026-05-27 17.20.11", "AMQ7460"}, {"media", "AMQA000007", "2026-05-27 12.40.00", "AMQ7462"}},
+	}
+}
+
+// randomBytes returns moderately compressible data.
+func randomBytes(seed uint64, n int) []byte {
+	r := rand.New(rand.NewPCG(seed, 1))
+	b := make([]byte, n)
+	for i := range b {
+		b[i] = byte(r.IntN(16))
+	}
+	return b
+}
+
+// newStore returns a repository whose directory does not exist yet.
+func newStore(t *testing.T, change ...func(*Config)) *Repository {
+	t.Helper()
+	config := Config{Name: "vault", Path: filepath.Join(t.TempDir(), "vault"), Now: clock}
+	for _, c := range change {
+		c(&config)
+	}
+	repo, err := NewRepository(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return repo
+}
+
+func withCompression(s *Config) { s.Compress = true }
+
+// setFrameSize lets short content span many frames.
+func setFrameSize(repo *Repository, size int64) {
+	backend, _ := repo.backend.(fileBackend)
+	backend.frameSize = size
+	repo.backend = backend
+}
+
+func put(t *testing.T, s Store, segment recovery.Segment, meta Facts, content []byte) recovery.Copy {
+	t.Helper()
+	c, err := s.Put(t.Context(), segment, meta, bytes.NewReader(content))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func readCopy(s Store, c recovery.Copy) ([]byte, error) {
+	content, err := s.Open(context.Background(), c)
+	if err != nil {
+		return nil, err
+	}
+	b, err := io.ReadAll(content)
+	return b, errors.Join(err, content.Close())
+}
+
+func listAll(s Store, queueManager string) (copies []recovery.Copy, errs []error) {
+	for c, err := range s.List(context.Background(), queueManager) {
+		if err != nil {
+			errs = append(errs, err)
+		} else {
+			copies = append(copies, c)
+		}
+	}
+	return copies, errs
+}
+
+// onlyCopy returns the copy in a store that must have exactly one.
+func onlyCopy(t *testing.T, s Store) recovery.Copy {
+	t.Helper()
+	copies, errs := listAll(s, "ORDERS")
+	if len(copies) != 1 || len(errs) != 0 {
+		t.Fatalf("listed %+v, %v", copies, errs)
+	}
+	return copies[0]
+}
+
+func assertErrorIs(t *testing.T, err, want error) {
+	t.Helper()
+	if !errors.Is(err, want) {
+		t.Errorf("got %v, want %v", err, want)
+	}
+}
+
+// globStore returns the files in the queue manager directories that match pattern.
+func globStore(t *testing.T, repo *Repository, pattern string) []string {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(repo.path, "*.qm", pattern))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return paths
+}
+
+func editFile(t *testing.T, path string, change func([]byte) []byte) {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, change(b), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// newStoreOn returns a repository on files. Each has its own lock, as if the previous
+// holder had exited.
+func newStoreOn(files fsys.FS, compress bool) *Repository {
+	var mu sync.Mutex
+	lock := func(context.Context, string) (func() error, error) {
+		mu.Lock()
+		return func() error { mu.Unlock(); return nil }, nil
+	}
+	repo := newRepository(Config{Name: "vault", Path: "unused", Compress: compress, Now: clock, FullSpeed: true}, files, lock)
+	if compress {
+		setFrameSize(repo, 1<<10)
+	}
+	return repo
+}
+
+var _ fsys.FS = (*crashtest.Disk)(nil)
+
+// putSingleStream stores content as earlier versions did: as one zstd stream without a
+// seek table.
+func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, meta Facts, content []byte) recovery.Copy {
+	tb.Helper()
+	meta.Form = Plain
+	m, err := newManifest(segment, meta, testTime)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	var packed bytes.Buffer
+	z, err := zstd.NewWriter(&packed, zstd.WithWindowSize(4<<20))
+	if err != nil {
+		tb.Fatal(err)
+	}
+	_, err = z.Write(content)
+	if err := errors.Join(err, z.Close()); err != nil {
+		tb.Fatal(err)
+	}
+	m.Encoding, m.Bytes, m.SHA256, m.StoredBytes = Zstd, int64(len(content)), digestOf(content), int64(packed.Len())
+	if err := errors.Join(repo.files.MkdirAll(queueManagerDir(m.QueueManager)), writeAtomic(repo.files, m.contentPath(), packed.Bytes()), repo.writeManifest(m)); err != nil {
+		tb.Fatal(err)
+	}
+	return m.toCopy(repo.name, true)
+}
+
+func putCurrent(tb testing.TB, repo *Repository, segment recovery.Segment, meta Facts, content []byte) recovery.Copy {
+	tb.Helper()
+	c, err := repo.Put(tb.Context(), segment, meta, bytes.NewReader(content))
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return c
+}
+
+// encodings lists the current and legacy storage formats.
+var encodings = map[string]struct {
+	compress bool
+	put      func(testing.TB, *Repository, recovery.Segment, Facts, []byte) recovery.Copy
+}{
+	"uncompressed":  {false, putCurrent},
+	"frames":        {true, putCurrent},
+	"single stream": {true, putSingleStream},
+}

@@ -1,0 +1,183 @@
+package store
+
+import (
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/hex"
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// A store has one directory per queue manager. In it, each copy has a manifest file and a
+// content file whose names share a prefix, the stem.
+const (
+	dirSuffix      = ".qm"
+	manifestSuffix = ".json"
+	tempSuffix     = ".part" // incomplete file
+	lockName       = "lock"
+)
+
+// identity identifies a segment. Its name is not enough, because receiver and extent
+// names are reused.
+//
+// Receivers are distinguished by their attach and detach times, truncated to seconds,
+// which is the precision of attach times. Extents have no times, so they are
+// distinguished by their entries and the log's incarnation: re-creating a queue manager
+// or its log produces new extents with the old names and numbers.
+type identity struct {
+	segment                  recovery.SegmentID
+	opened, closed           mq.Stamp
+	first, last, incarnation string
+}
+
+func (m Manifest) identity() identity {
+	return newIdentity(m.ID(), m.Opened, m.Closed, m.First, m.Last, m.Incarnation)
+}
+
+// Key returns a name that is unique to the segment and safe to use as a file name.
+func (m Manifest) Key() string { return encodeName(m.QueueManager) + "." + m.identity().stem() }
+
+func identityOf(c recovery.Copy) identity {
+	return newIdentity(c.Segment, c.Opened, c.Closed, c.From, c.To, c.Incarnation)
+}
+
+// newIdentity treats an invalid time as zero. No manifest has such a time, so a lookup
+// finds nothing.
+func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation string) identity {
+	from, _ := mq.ParseStamp(opened)
+	to, _ := mq.ParseStamp(closed)
+	i := identity{segment: id, opened: from.Second(), closed: to.Second()}
+	if from.IsZero() {
+		i.first, i.last, i.incarnation = first, last, incarnation
+	}
+	return i
+}
+
+// queueManagerDir returns the name of a queue manager's directory.
+func queueManagerDir(queueManager string) string { return encodeName(queueManager) + dirSuffix }
+
+// stem returns the common prefix of a copy's file names, such as
+// QMORDERS.AMQA000008.20260527135900.6F1E2A3B4C5D6E7F.
+func (i identity) stem() string {
+	opened := "="
+	if !i.opened.IsZero() {
+		opened = i.opened.Format("20060102150405")
+	}
+	parts := []string{i.segment.QueueManager, i.segment.Library, i.segment.Name, i.opened.String(), i.closed.String(), i.first, i.last}
+	if i.incarnation != "" { // omitted if empty, to preserve the names of older copies
+		parts = append(parts, i.incarnation)
+	}
+	text := strings.Join(parts, "\x00")
+	return strings.Join([]string{encodeName(i.segment.Library), encodeName(i.segment.Name), opened, shortDigest(text)}, ".")
+}
+
+func (i identity) manifestPath() string {
+	return queueManagerDir(i.segment.QueueManager) + "/" + i.stem() + manifestSuffix
+}
+
+// contentPath returns the path of the content file. The name includes the digest, so that
+// a crash can never pair a manifest with different content.
+func (m Manifest) contentPath() string {
+	path := queueManagerDir(m.QueueManager) + "/" + m.identity().stem() + "." + strings.ToUpper(m.SHA256[:16]) + "." + string(m.Form)
+	if m.Encoding == Zstd {
+		path += ".zst"
+	}
+	return path
+}
+
+// shortDigest returns the first 64 bits of a SHA-256 in upper-case hex, enough to
+// distinguish segments of the same name.
+func shortDigest(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return strings.ToUpper(hex.EncodeToString(sum[:8]))
+}
+
+// maxNameLen limits names, in bytes. MQ names have at most 48 and data set names 44.
+const maxNameLen = 255
+
+// maxIncarnationLen is larger because an incarnation includes the log path, which has up
+// to 1024 bytes (DISPLAY QMSTATUS LOGPATH).
+const maxIncarnationLen = 4096
+
+// These limits let three encoded names, a date and two digests fit in a 255-byte file
+// name.
+const (
+	maxEncodedLen = 64
+	maxPrefixLen  = 36 // a longer name is cut to this, and a digest is appended
+)
+
+const upperHex = "0123456789ABCDEF"
+
+// encodeName encodes a name for use in a file name. Different names remain different even
+// on file systems that fold case or normalize Unicode:
+//
+//	A-Z 0-9 _   unchanged
+//	+X          the lower-case letter x
+//	=XX         any other byte, in hex
+//	=           the empty name
+//	P@DIGEST    a long name with prefix P
+//
+// The result is never a Windows device name. It contains no dot, and no ~, which Windows
+// uses in short names.
+func encodeName(name string) string {
+	if name == "" {
+		return "="
+	}
+	var encoded strings.Builder
+	prefixLen := 0
+	for i := range len(name) {
+		encoded.WriteString(encodeByte(name[i], i == 0 && isDeviceName(name)))
+		if encoded.Len() <= maxPrefixLen {
+			prefixLen = encoded.Len()
+		}
+	}
+	if encoded.Len() <= maxEncodedLen {
+		return encoded.String()
+	}
+	sum := sha256.Sum256([]byte(name))
+	digest := base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:16])
+	return encoded.String()[:prefixLen] + "@" + digest
+}
+
+func encodeByte(c byte, escape bool) string {
+	switch {
+	case !escape && (c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_'):
+		return string(rune(c))
+	case c >= 'a' && c <= 'z':
+		return "+" + string(rune(c-'a'+'A'))
+	default:
+		return "=" + upperHex[c>>4:c>>4+1] + upperHex[c&15:c&15+1]
+	}
+}
+
+// isDeviceName reports whether Windows reserves name for a device, with any extension
+// (Microsoft, "Naming Files, Paths, and Namespaces"). Lower-case names need no check
+// because they are always escaped.
+func isDeviceName(name string) bool {
+	switch name {
+	case "CON", "PRN", "AUX", "NUL":
+		return true
+	}
+	return len(name) == 4 && (name[:3] == "COM" || name[:3] == "LPT") && name[3] >= '0' && name[3] <= '9'
+}
+
+// checkName rejects names that no platform produces or that a manifest cannot represent
+// exactly.
+func checkName(field, name string) error { return checkText(field, name, maxNameLen) }
+
+func checkText(field, name string, maxLen int) error {
+	switch {
+	case len(name) > maxLen:
+		return fmt.Errorf("%w: %s has %d bytes, more than %d", ErrInvalidSegment, field, len(name), maxLen)
+	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
+		return fmt.Errorf("%w: %s %q contains invalid characters", ErrInvalidSegment, field, name)
+	case name != strings.TrimSpace(name):
+		return fmt.Errorf("%w: %s %q begins or ends with white space", ErrInvalidSegment, field, name)
+	}
+	return nil
+}

@@ -1,0 +1,178 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// fakeLock is a directory lock that counts its acquisitions.
+type fakeLock struct {
+	held         chan struct{}
+	acquisitions atomic.Int64
+}
+
+func newFakeLock() *fakeLock { return &fakeLock{held: make(chan struct{}, 1)} }
+
+func (l *fakeLock) lock(ctx context.Context, _ string) (func() error, error) {
+	select {
+	case l.held <- struct{}{}:
+		l.acquisitions.Add(1)
+		return func() error { <-l.held; return nil }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func noop() error { return nil }
+
+func mustAcquire(t *testing.T, s *lockManager, name string) func() {
+	t.Helper()
+	unlock, err := s.acquire(t.Context(), "ORDERS.qm", name, noop)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		if err := unlock(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestDirLockIsShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newFakeLock()
+		s := newLockManager(l.lock)
+		first, second := mustAcquire(t, s, "a"), mustAcquire(t, s, "b")
+		var third func()
+		go func() { third = mustAcquire(t, s, "a") }()
+		synctest.Wait()
+		if third != nil {
+			t.Error("two goroutines locked the same name")
+		}
+		first()
+		synctest.Wait()
+		second()
+		if third == nil || len(l.held) != 1 {
+			t.Fatal("the name was not handed over, or the directory lock was released")
+		}
+		third()
+		if len(l.held) != 0 || l.acquisitions.Load() != 1 || len(s.held) != 0 {
+			t.Errorf("%d held after %d acquisitions, %d still tracked", len(l.held), l.acquisitions.Load(), len(s.held))
+		}
+	})
+}
+
+// prepare runs once, before any other goroutine proceeds.
+func TestPrepareRunsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newLockManager(newFakeLock().lock)
+		ready := make(chan struct{})
+		var prepared, entered atomic.Int64
+		for _, name := range []string{"a", "b", "c"} {
+			go func() {
+				unlock, err := s.acquire(t.Context(), "ORDERS.qm", name, func() error { prepared.Add(1); <-ready; return nil })
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				entered.Add(1)
+				time.Sleep(time.Second) // fake clock
+				if err := unlock(); err != nil {
+					t.Error(err)
+				}
+			}()
+			synctest.Wait()
+		}
+		if prepared.Load() != 1 || entered.Load() != 0 {
+			t.Errorf("%d prepared, %d entered", prepared.Load(), entered.Load())
+		}
+		close(ready)
+		synctest.Wait()
+		if prepared.Load() != 1 || entered.Load() != 3 {
+			t.Errorf("%d prepared, %d entered", prepared.Load(), entered.Load())
+		}
+		time.Sleep(2 * time.Second)
+	})
+}
+
+// Overlapping goroutines must not hold the lock forever.
+func TestOtherProcessIsNotStarved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newFakeLock()
+		s := newLockManager(l.lock)
+		ctx, cancel := context.WithCancel(t.Context())
+		for _, name := range []string{"a", "b"} { // staggered, so that one always holds the lock
+			go func() {
+				for ctx.Err() == nil {
+					unlock, err := s.acquire(ctx, "ORDERS.qm", name, noop)
+					if err != nil {
+						return
+					}
+					time.Sleep(7 * time.Second)
+					if err := unlock(); err != nil {
+						t.Error(err)
+					}
+				}
+			}()
+			time.Sleep(3 * time.Second)
+		}
+		start := time.Now()
+		release, err := l.lock(t.Context(), "")
+		if waited := time.Since(start); err != nil || waited > 2*maxShareTime {
+			t.Errorf("waited %s, %v", waited, err)
+		}
+		if err := release(); err != nil {
+			t.Error(err)
+		}
+		cancel()
+		synctest.Wait()
+		time.Sleep(time.Minute)
+	})
+}
+
+// Canceling the first waiter does not fail the others.
+func TestFirstWaiterCanceled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newFakeLock()
+		l.held <- struct{}{} // another process
+		s := newLockManager(l.lock)
+		ctx, cancel := context.WithCancel(t.Context())
+		var first, second error
+		done := false
+		go func() { _, first = s.acquire(ctx, "ORDERS.qm", "a", noop) }()
+		synctest.Wait()
+		go func() {
+			var unlock func() error
+			unlock, second = s.acquire(t.Context(), "ORDERS.qm", "b", noop)
+			if second == nil {
+				second, done = unlock(), true
+			}
+		}()
+		synctest.Wait()
+		cancel()
+		synctest.Wait()
+		if !errors.Is(first, context.Canceled) || second != nil || done {
+			t.Fatalf("%v, %v, %t", first, second, done)
+		}
+		<-l.held
+		synctest.Wait()
+		if !done || second != nil || len(s.held) != 0 {
+			t.Errorf("%t, %v, %d left", done, second, len(s.held))
+		}
+	})
+}
+
+func TestPrepareFailureReleasesLock(t *testing.T) {
+	l := newFakeLock()
+	s := newLockManager(l.lock)
+	errInjected := errors.New("broken")
+	_, err := s.acquire(t.Context(), "ORDERS.qm", "a", func() error { return errInjected })
+	if assertErrorIs(t, err, errInjected); len(l.held) != 0 || len(s.held) != 0 {
+		t.Error("the lock is still held")
+	}
+	mustAcquire(t, s, "a")()
+}

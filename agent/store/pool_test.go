@@ -1,0 +1,214 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+)
+
+func assertPoolIdle(t *testing.T) {
+	t.Helper()
+	if a, b, c := len(sharedPool.puts), len(sharedPool.workers), len(sharedPool.frames); a+b+c != 0 {
+		t.Errorf("in use: %d put slots, %d workers, %d frames", a, b, c)
+	}
+}
+
+// countingSource tracks how many sources are being read at once.
+type countingSource struct {
+	io.Reader
+	active, peak *atomic.Int64
+	started      bool
+}
+
+func (s *countingSource) Read(b []byte) (int, error) {
+	if !s.started {
+		s.started = true
+		if n := s.active.Add(1); n > s.peak.Load() {
+			s.peak.Store(n) // racy, but precise enough
+		}
+	}
+	n, err := s.Reader.Read(b)
+	if err != nil {
+		s.active.Add(-1)
+	}
+	return n, err
+}
+
+func TestPutConcurrencyLimit(t *testing.T) {
+	repo := newStore(t, withCompression)
+	setFrameSize(repo, 64<<10)
+	var active, peak atomic.Int64
+	var wg sync.WaitGroup
+	const extents = 40
+	for i := range extents {
+		wg.Go(func() {
+			content := randomBytes(uint64(i), 300_000)
+			src := &countingSource{Reader: bytes.NewReader(content), active: &active, peak: &peak}
+			if _, err := repo.Put(t.Context(), extent(fmt.Sprintf("S%07d.LOG", i)), Facts{Bytes: 300_000, Log: "."}, src); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	wg.Wait()
+	if peak.Load() > maxConcurrentPuts {
+		t.Errorf("%d sources were read concurrently", peak.Load())
+	}
+	copies, errs := listAll(repo, "ORDERS")
+	if len(copies) != extents || len(errs) != 0 {
+		t.Errorf("%d copies, %v", len(copies), errs)
+	}
+	for _, c := range copies {
+		if err := repo.Verify(t.Context(), c); err != nil {
+			t.Error(err)
+		}
+	}
+	assertPoolIdle(t)
+}
+
+// A stalled source holds one put slot and one frame, and does not block other operations.
+func TestStalledSources(t *testing.T) {
+	repo := newStore(t, withCompression)
+	content := randomBytes(1, 3*frameBytes)
+	c := put(t, repo, extent("S0000000.LOG"), Facts{}, content)
+	var wg sync.WaitGroup
+	reading := make(chan struct{})
+	stalled := make(chan struct{})
+	for i := range maxConcurrentPuts - 1 {
+		wg.Go(func() {
+			signaled := false
+			stall := readerFunc(func(b []byte) (int, error) {
+				if !signaled {
+					signaled = true
+					reading <- struct{}{}
+				}
+				<-stalled
+				return 0, errors.New("stalled")
+			})
+			src := io.MultiReader(bytes.NewReader(content[:frameBytes+1]), stall)
+			if _, err := repo.Put(t.Context(), extent(fmt.Sprintf("S000001%d.LOG", i)), Facts{}, src); err == nil {
+				t.Error("Put succeeded")
+			}
+		})
+	}
+	for range maxConcurrentPuts - 1 {
+		<-reading
+	}
+	put(t, repo, extent("S0000001.LOG"), Facts{}, content)
+	if err := repo.Verify(t.Context(), c); err != nil {
+		t.Error(err)
+	}
+	close(stalled)
+	wg.Wait()
+	assertPoolIdle(t)
+}
+
+func TestFailedPutReleasesPool(t *testing.T) {
+	content, errInjected := randomBytes(2, 20<<10), errors.New("broken")
+	for name, test := range map[string]struct {
+		limit int64 // disk size; 0 is unlimited
+		atEOF func(cancel context.CancelFunc) error
+		want  error
+	}{
+		"read error": {0, func(context.CancelFunc) error { return errInjected }, errInjected},
+		"disk full":  {5 << 10, func(context.CancelFunc) error { return io.EOF }, syscall.ENOSPC},
+		"canceled":   {0, func(cancel context.CancelFunc) error { cancel(); return nil }, context.Canceled},
+	} {
+		files := crashtest.New()
+		files.Limit(test.limit)
+		ctx, cancel := context.WithCancel(t.Context())
+		src := io.MultiReader(bytes.NewReader(content), readerFunc(func([]byte) (int, error) { return 0, test.atEOF(cancel) }))
+		repo := newStoreOn(files, true)
+		_, err := repo.Put(ctx, extent("S0000007.LOG"), Facts{}, src)
+		if !errors.Is(err, test.want) {
+			t.Errorf("%s: %v", name, err)
+		}
+		if copies, errs := listAll(repo, "ORDERS"); len(copies)+len(errs) != 0 {
+			t.Errorf("%s: listed %+v, %v", name, copies, errs)
+		}
+		assertPoolIdle(t)
+		cancel()
+	}
+}
+
+const memoryChildArg = "memory-for-test"
+
+// memoryChild is a child process that archives many segments and prints its peak memory.
+// Its argument is PATH.
+func memoryChild(args []string) int {
+	repo, err := NewRepository(Config{Name: "vault", Path: args[0], Compress: true})
+	if err != nil {
+		return 1
+	}
+	page := make([]byte, 1<<20) // incompressible, for the largest frames
+	rng := rand.New(rand.NewPCG(3, 3))
+	for i := range page {
+		page[i] = byte(rng.Uint32())
+	}
+	var wg sync.WaitGroup
+	var failed atomic.Bool
+	for i := range 24 {
+		wg.Go(func() {
+			var parts []io.Reader
+			for range 8 {
+				parts = append(parts, bytes.NewReader(page))
+			}
+			_, err := repo.Put(context.Background(), extent(fmt.Sprintf("S%07d.LOG", i)), Facts{Log: "."}, io.MultiReader(parts...))
+			if err != nil {
+				fmt.Fprintln(os.Stderr, err)
+				failed.Store(true)
+			}
+		})
+	}
+	wg.Wait()
+	if failed.Load() {
+		return 1
+	}
+	fmt.Println(peakMemory())
+	return 0
+}
+
+// Memory is bounded regardless of the number of concurrent Puts.
+func TestMemoryIsBounded(t *testing.T) {
+	if testing.Short() || runtime.GOOS != "linux" || raceEnabled() {
+		t.Skip("needs Linux and a child process built without the race detector")
+	}
+	t.Setenv("GOGC", "100") // the production value
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	output, err := exec.CommandContext(t.Context(), binary, memoryChildArg, filepath.Join(t.TempDir(), "vault")).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	peak, err := strconv.Atoi(strings.TrimSpace(string(output)))
+	if err != nil || peak == 0 || peak > 128e6 {
+		t.Errorf("%d bytes, %v", peak, err)
+	}
+}
+
+func raceEnabled() bool {
+	info, _ := debug.ReadBuildInfo()
+	for _, s := range info.Settings {
+		if s.Key == "-race" {
+			return s.Value == "true"
+		}
+	}
+	return false
+}

@@ -1,0 +1,224 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// EndFunc returns the log position of a copy's last entry, on the scale of
+// recovery.RequiredRange.From, or false if it is unknown. The caller supplies it because
+// the order depends on the platform: extent numbers wrap at ten million, receivers form a
+// chain, and a copy from another incarnation has no position.
+type End /*rename:End:EndFunc*/ func(recovery.Copy) (recovery.Position, bool)
+
+// PruneDecision is the result of applying retention to one copy.
+type Fate /*rename:Fate:PruneDecision*/ struct {
+	Entry Entry
+	End   recovery.Position // position of the last entry; 0 if unknown
+	// no recovery needs the copy
+	Goes/*rename:Goes:Eligible*/ bool
+	Why/*rename:Why:Reason*/ string  // human-readable
+	Gone/*rename:Gone:Removed*/ bool // set by [Repository.Prune]
+}
+
+// PlanPrune decides which copies of one queue manager are eligible for removal. The
+// result is sorted oldest first, with unknown positions last. It has no side effects.
+//
+// A copy is eligible if it ends before every required range begins: those for restart,
+// media recovery, rolling a data backup forward, a backup queue manager's replay, and
+// holds. Retention is therefore measured from the oldest range, not from today (IBM,
+// "Managing log files" and "Taking a backup of queue manager data").
+//
+// No copy is eligible if there are no ranges, or if a range starts before the known log.
+// Damaged copies and copies with an unknown position are kept for an administrator to
+// inspect.
+func Prunable /*rename:Prunable:PlanPrune*/ (entries []Entry, end End, needs ...recovery.Need) []Fate {
+	decisions := make([]Fate, len(entries))
+	for i, entry := range entries {
+		decisions[i] = decide(entry, end, needs)
+	}
+	slices.SortStableFunc(decisions, func(a, b Fate) int {
+		if (a.End == 0) != (b.End == 0) {
+			return cmp.Compare(b.End, a.End)
+		}
+		return cmp.Compare(a.End, b.End)
+	})
+	return decisions
+}
+
+func decide(entry Entry, end End, needs []recovery.Need) Fate {
+	position, known := end(entry.Copy)
+	if !known {
+		position = 0
+	}
+	decision := Fate{Entry: entry, End: position}
+	oldest := -1
+	for i, need := range needs {
+		if oldest < 0 || need.From < needs[oldest].From {
+			oldest = i
+		}
+	}
+	switch {
+	case entry.Problem != nil:
+		decision.Why = fmt.Sprintf("it is not verified and is kept for inspection: %v", entry.Problem)
+	case !entry.Copy.Verified:
+		decision.Why = "it is not verified and is kept for inspection"
+	case position == 0:
+		decision.Why = "its position in the log is unknown"
+	case oldest < 0:
+		decision.Why = "the log range required for recovery is unknown"
+	case position >= needs[oldest].From:
+		decision.Why = "it is required for " + describeRange(needs[oldest])
+	default:
+		decision.Goes, decision.Why = true, "it precedes the oldest required range: "+describeRange(needs[oldest])
+	}
+	return decision
+}
+
+func describeRange(need recovery.Need) string {
+	text := need.Kind.String()
+	if need.Name != "" {
+		text += " from " + need.Name
+	}
+	if need.Source != "" {
+		text += " (" + need.Source + ")"
+	}
+	return text
+}
+
+// Prune removes the copies that [PlanPrune] selects, oldest first. It stops at the first
+// failure, so the remaining copies have no gap. needs must be current, because
+// registering an older backup extends the required range.
+//
+// If any manifest is unreadable, Prune removes nothing, because that manifest could
+// describe any segment.
+func (r *Repository) Prune(ctx context.Context, queueManager string, end End, needs ...recovery.Need) ([]Fate, error) {
+	if queueManager == "" {
+		return nil, fmt.Errorf("store %s: pruning: no queue manager specified", r.name)
+	}
+	var entries []Entry
+	var errs []error
+	for entry, err := range r.Entries(ctx, queueManager) {
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		entries = append(entries, entry)
+	}
+	decisions := Prunable(entries, end, needs...)
+	if err := errors.Join(errs...); err != nil {
+		return decisions, fmt.Errorf("store %s: pruning %s: deletion blocked: %w", r.name, queueManager, err)
+	}
+	for i := range decisions {
+		if !decisions[i].Goes {
+			continue
+		}
+		if err := r.Remove(ctx, decisions[i].Entry.Copy); err != nil {
+			return decisions, err
+		}
+		decisions[i].Gone = true
+	}
+	return decisions, nil
+}
+
+// removedSuffix marks a tombstone: the renamed manifest of a copy whose content has yet
+// to be removed.
+const removedSuffix = ".removed"
+
+func (i identity) tombstonePath() string {
+	return queueManagerDir(i.segment.QueueManager) + "/" + i.stem() + removedSuffix
+}
+
+// Remove durably removes a copy. The caller must ensure that no recovery needs it; see
+// [PlanPrune].
+//
+// The manifest is renamed first, so an interrupted removal leaves no listed copy, and the
+// next writer completes it. Remove returns ErrNotFound if the copy is gone or has
+// different content. If the manifest is unreadable, nothing is removed.
+func (r *Repository) Remove(ctx context.Context, cp recovery.Copy) error {
+	if err := r.remove(ctx, cp); err != nil {
+		return fmt.Errorf("store %s: removing %s: %w", r.name, cp.Segment, err)
+	}
+	return nil
+}
+
+func (r *Repository) remove(ctx context.Context, cp recovery.Copy) (err error) {
+	if !r.backend.CanRemove() {
+		return ErrRemoveUnsupported
+	}
+	i := identityOf(cp)
+	if _, err := r.manifestOf(cp); err != nil { // check first, because locking creates the directory
+		return err
+	}
+	release, err := r.lockSegment(ctx, i)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, release()) }()
+	if _, err := r.manifestOf(cp); err != nil { // the copy may have been replaced meanwhile
+		return err
+	}
+	dir := queueManagerDir(i.segment.QueueManager)
+	if err := r.files.Rename(i.manifestPath(), i.tombstonePath()); err != nil {
+		return err
+	}
+	if err := r.files.SyncDir(dir); err != nil {
+		return err
+	}
+	return finishRemoval(r.files, dir, i.stem())
+}
+
+// finishRemoval removes a segment's content and then its tombstone.
+func finishRemoval(files fsys.FS, dir, stem string) error {
+	tombstone := dir + "/" + stem + removedSuffix
+	if err := removeSegmentFiles(files, dir, stem, tombstone); err != nil {
+		return err
+	}
+	if err := removeIfExists(files, tombstone); err != nil {
+		return err
+	}
+	return files.SyncDir(dir)
+}
+
+// finishRemovals completes interrupted removals in a directory with no other writers. If
+// the segment has been archived again, only the tombstone is removed.
+func finishRemovals(files fsys.FS, dir string, names []string) error {
+	for _, name := range names {
+		stem, isTombstone := strings.CutSuffix(name, removedSuffix)
+		if !isTombstone {
+			continue
+		}
+		hasManifest, err := fileExists(files, dir+"/"+stem+manifestSuffix)
+		switch {
+		case err != nil:
+			return err
+		case hasManifest:
+			err = removeIfExists(files, dir+"/"+name)
+		default:
+			err = finishRemoval(files, dir, stem)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func fileExists(files fsys.FS, name string) (bool, error) {
+	f, err := files.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, f.Close()
+}

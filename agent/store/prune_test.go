@@ -1,0 +1,391 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys/crashtest"
+)
+
+// extentEnds positions the extents of one incarnation by their distance from the current
+// extent, modulo ten million.
+func extentEnds(current int, incarnation string) End {
+	return func(c recovery.Copy) (recovery.Position, bool) {
+		number, err := strconv.Atoi(strings.Trim(c.Segment.Name, "S.LOG"))
+		if err != nil || c.Incarnation != incarnation {
+			return 0, false
+		}
+		return extentPosition(current, number), true
+	}
+}
+
+func extentPosition(current, number int) recovery.Position {
+	return recovery.Position(10_000_000 - (current-number+10_000_000)%10_000_000)
+}
+
+func extentEntries(incarnation string, numbers ...int) []Entry {
+	var entries []Entry
+	for _, n := range numbers {
+		c := recovery.Copy{Segment: extent(fmt.Sprintf("S%07d.LOG", n)).ID, Incarnation: incarnation, Verified: true}
+		entries = append(entries, Entry{Copy: c})
+	}
+	return entries
+}
+
+// eligibleNumbers returns the extent numbers of the eligible copies, in order.
+func eligibleNumbers(decisions []Fate) []int {
+	var numbers []int
+	for _, f := range decisions {
+		if f.Goes {
+			n, _ := strconv.Atoi(strings.Trim(f.Entry.Copy.Segment.Name, "S.LOG"))
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers
+}
+
+func TestPlanPrune(t *testing.T) {
+	need := func(kind recovery.NeedKind, current, number int) recovery.Need {
+		return recovery.Need{Kind: kind, From: extentPosition(current, number), Name: fmt.Sprintf("S%07d.LOG", number)}
+	}
+	wrap := extentEntries("1", 0, 1, 9999995, 9999996, 9999997, 9999998, 9999999) // in name order
+	entries := extentEntries("1", 100, 101, 102, 111, 112, 113, 119, 120, 121)
+	damaged := slices.Clone(entries)
+	damaged[1].Problem = ErrDamaged
+	damaged[2].Copy.Verified = false
+	for name, test := range map[string]struct {
+		entries []Entry
+		current int
+		needs   []recovery.Need
+		want    []int
+	}{
+		"number wraparound":                            {wrap, 3, []recovery.Need{need(recovery.Restart, 3, 1), need(recovery.Media, 3, 9999998)}, []int{9999995, 9999996, 9999997}},
+		"restart older than media":                     {entries, 130, []recovery.Need{need(recovery.Restart, 130, 112), need(recovery.Media, 130, 120)}, []int{100, 101, 102, 111}},
+		"data backup older than both":                  {entries, 130, []recovery.Need{need(recovery.Restart, 130, 120), need(recovery.Media, 130, 120), need(recovery.DataBackup, 130, 102)}, []int{100, 101}},
+		"a backup queue manager that has not replayed": {entries, 130, []recovery.Need{need(recovery.Media, 130, 120), need(recovery.Replay, 130, 101)}, []int{100}},
+		"hold on everything":                           {entries, 130, []recovery.Need{need(recovery.Media, 130, 120), {Kind: recovery.Hold, From: 1}}, nil},
+		"range starts before known log":                {entries, 130, []recovery.Need{need(recovery.Media, 130, 120), {Kind: recovery.Media}}, nil},
+		"no ranges":                                    {entries, 130, nil, nil},
+		"range of unknown kind":                        {entries, 130, []recovery.Need{need(recovery.NeedUnknown, 130, 101)}, []int{100}},
+		"range starts at oldest copy":                  {entries, 130, []recovery.Need{need(recovery.Media, 130, 100)}, nil},
+		"another incarnation":                          {extentEntries("2", 1, 2), 130, []recovery.Need{need(recovery.Media, 130, 120)}, nil},
+		"damaged copies are kept":                      {damaged, 130, []recovery.Need{need(recovery.Media, 130, 112)}, []int{100, 111}},
+		"all copies eligible":                          {entries, 200, []recovery.Need{need(recovery.Media, 200, 150)}, []int{100, 101, 102, 111, 112, 113, 119, 120, 121}},
+	} {
+		decisions := Prunable(test.entries, extentEnds(test.current, "1"), test.needs...)
+		if got := eligibleNumbers(decisions); !slices.Equal(got, test.want) {
+			t.Errorf("%s: eligible %v, want %v", name, got, test.want)
+		}
+		if len(decisions) != len(test.entries) {
+			t.Errorf("%s: %d decisions for %d entries", name, len(decisions), len(test.entries))
+		}
+		for _, f := range decisions {
+			if f.Why == "" || f.Gone {
+				t.Errorf("%s: %+v", name, f)
+			}
+		}
+	}
+}
+
+func TestPlanPruneReasons(t *testing.T) {
+	needs := []recovery.Need{
+		{Kind: recovery.Restart, From: 20, Name: "S0000020.LOG", Source: "RECLOG"}, {Kind: recovery.DataBackup, From: 12, Name: "S0000012.LOG", Source: "note 17"},
+	}
+	end := func(c recovery.Copy) (recovery.Position, bool) {
+		n, err := strconv.Atoi(c.From)
+		return recovery.Position(n), err == nil
+	}
+	entries := []Entry{
+		{Copy: recovery.Copy{From: "30", Verified: true}}, {Copy: recovery.Copy{Verified: true}}, {Copy: recovery.Copy{From: "11", Verified: true}},
+		{Copy: recovery.Copy{From: "10"}, Problem: ErrDamaged},
+	}
+	want := []string{
+		"it is not verified and is kept for inspection: the copy is damaged",
+		"it precedes the oldest required range: data-backup from S0000012.LOG (note 17)",
+		"it is required for data-backup from S0000012.LOG (note 17)",
+		"its position in the log is unknown",
+	}
+	for i, f := range Prunable(entries, end, needs...) {
+		if f.Why != want[i] {
+			t.Errorf("%d: %q, want %q", i, f.Why, want[i])
+		}
+	}
+}
+
+// Exactly the intact copies that precede every required range are eligible, oldest first.
+// Adding a range never makes more copies eligible.
+func TestPlanPruneProperties(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		current := rapid.IntRange(0, 9_999_999).Draw(t, "current")
+		distances := rapid.SliceOfN(rapid.IntRange(0, 60), 0, 30).Draw(t, "copies")
+		var entries []Entry
+		for i, b := range distances {
+			e := extentEntries("1", (current-b+10_000_000)%10_000_000)[0]
+			e.Copy.Store = fmt.Sprint(i)
+			if rapid.IntRange(0, 5).Draw(t, "damaged") == 0 {
+				e.Problem, e.Copy.Verified = ErrDamaged, false
+			}
+			entries = append(entries, e)
+		}
+		var needs []recovery.Need
+		for _, b := range rapid.SliceOfN(rapid.IntRange(0, 60), 0, 5).Draw(t, "needs") {
+			needs = append(needs, recovery.Need{Kind: recovery.NeedKind(rapid.IntRange(0, int(recovery.Hold)).Draw(t, "kind")), From: extentPosition(current, (current-b+10_000_000)%10_000_000)}) //nolint:gosec // small
+		}
+		decisions := Prunable(entries, extentEnds(current, "1"), needs...)
+		last := recovery.Position(0)
+		for _, f := range decisions {
+			position, _ := extentEnds(current, "1")(f.Entry.Copy)
+			covered := slices.ContainsFunc(needs, func(n recovery.Need) bool { return position >= n.From })
+			if want := len(needs) > 0 && !covered && f.Entry.Problem == nil; f.Goes != want {
+				t.Fatalf("%+v: eligible is %t, want %t", f.Entry.Copy, f.Goes, want)
+			}
+			if position < last {
+				t.Fatal("decisions are not sorted oldest first")
+			}
+			last = position
+		}
+		if len(needs) > 0 && len(eligibleNumbers(Prunable(entries, extentEnds(current, "1"), needs[1:]...))) < len(eligibleNumbers(decisions)) && len(needs) > 1 {
+			t.Fatal("removing a range made fewer copies eligible")
+		}
+	})
+}
+
+func newStoreWithExtents(t *testing.T, numbers ...int) *Repository {
+	t.Helper()
+	repo := newStore(t, withCompression)
+	for _, n := range numbers {
+		number := fmt.Sprintf("%07d", n)
+		put(t, repo, extent("S"+number+".LOG"), Facts{First: number, Last: number, Incarnation: "1"}, []byte(number))
+	}
+	return repo
+}
+
+func TestPrune(t *testing.T) {
+	repo := newStoreWithExtents(t, 9999997, 9999998, 9999999, 0, 1)
+	media := recovery.Need{Kind: recovery.Media, From: extentPosition(3, 9999999)}
+	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(3, "1"), media)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, f := range decisions {
+		if f.Gone != (i < 2) || f.Goes != f.Gone {
+			t.Errorf("%d: %+v", i, f)
+		}
+	}
+	copies, errs := listAll(repo, "ORDERS")
+	if len(copies) != 3 || len(errs) != 0 || len(globStore(t, repo, "*999999[78]*")) != 0 {
+		t.Errorf("%+v, %v", copies, errs)
+	}
+	if _, err := repo.Prune(t.Context(), "", extentEnds(3, "1"), media); err == nil {
+		t.Error("an empty queue manager name was accepted")
+	}
+}
+
+func TestPruneBlockedByDamagedManifest(t *testing.T) {
+	repo := newStoreWithExtents(t, 1, 2, 3)
+	editFile(t, globStore(t, repo, "*S0000003*.json")[0], flipBit)
+	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.Need{Kind: recovery.Media, From: extentPosition(9, 3)})
+	if assertErrorIs(t, err, ErrManifest); len(eligibleNumbers(decisions)) != 2 {
+		t.Errorf("%+v", decisions)
+	}
+	if copies, _ := listAll(repo, "ORDERS"); len(copies) != 2 || decisions[0].Gone {
+		t.Errorf("%+v are left", copies)
+	}
+}
+
+func TestPruneStopsAtFirstFailure(t *testing.T) {
+	files := crashtest.New()
+	repo := newStoreOn(files, true)
+	for _, n := range []string{"1", "2", "3", "4"} {
+		put(t, repo, extent("S000000"+n+".LOG"), Facts{First: n, Last: n, Incarnation: "1"}, []byte(n))
+	}
+	errInjected := errors.New("broken")
+	files.Fault(func(op crashtest.Op) error {
+		if op.Kind == crashtest.Rename && strings.Contains(op.Name, "S0000002") {
+			return errInjected
+		}
+		return nil
+	})
+	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.Need{Kind: recovery.Media, From: extentPosition(9, 4)})
+	if assertErrorIs(t, err, errInjected); !slices.Equal(eligibleNumbers(decisions), []int{1, 2, 3}) || !decisions[0].Gone || decisions[1].Gone || decisions[2].Gone {
+		t.Errorf("%+v", decisions)
+	}
+	files.Fault(nil)
+	copies, errs := listAll(repo, "ORDERS")
+	if len(copies) != 3 || len(errs) != 0 {
+		t.Errorf("%+v, %v", copies, errs)
+	}
+	for _, c := range copies {
+		if err := repo.Verify(t.Context(), c); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+var errDone = errors.New("end of test input")
+
+func TestRemove(t *testing.T) {
+	for name, encoding := range encodings {
+		t.Run(name, func(t *testing.T) {
+			repo := newStore(t, func(s *Config) { s.Compress = encoding.compress })
+			removed := encoding.put(t, repo, extent("S0000007.LOG"), Facts{First: "7"}, []byte("content"))
+			kept := encoding.put(t, repo, extent("S0000008.LOG"), Facts{First: "8"}, []byte("content"))
+			if err := repo.Remove(t.Context(), removed); err != nil {
+				t.Fatal(err)
+			}
+			if got := onlyCopy(t, repo); got != kept || repo.Verify(t.Context(), kept) != nil {
+				t.Errorf("listed %+v", got)
+			}
+			if leftovers := globStore(t, repo, "*S0000007*"); len(leftovers) != 0 {
+				t.Errorf("left %v", leftovers)
+			}
+			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound)
+			put(t, repo, extent("S0000007.LOG"), Facts{First: "7"}, []byte("another content"))
+			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound) // the new copy has a different digest
+			if copies, errs := listAll(repo, "ORDERS"); len(copies) != 2 || len(errs) != 0 {
+				t.Errorf("%+v, %v", copies, errs)
+			}
+		})
+	}
+}
+
+// A copy with damaged content can be removed, but not one with a damaged manifest.
+func TestRemoveDamagedCopy(t *testing.T) {
+	repo := newStore(t)
+	a := put(t, repo, extent("S0000007.LOG"), Facts{}, []byte("content"))
+	b := put(t, repo, extent("S0000008.LOG"), Facts{}, []byte("content"))
+	removeFile(t, globStore(t, repo, "*S0000007*.segment")[0])
+	editFile(t, globStore(t, repo, "*S0000008*.json")[0], flipBit)
+	if err := repo.Remove(t.Context(), a); err != nil {
+		t.Error(err)
+	}
+	assertErrorIs(t, repo.Remove(t.Context(), b), ErrManifest)
+	if len(globStore(t, repo, "*S0000007*")) != 0 || len(globStore(t, repo, "*S0000008*")) != 2 {
+		t.Errorf("left %v", globStore(t, repo, "*"))
+	}
+}
+
+func TestRemoveCreatesNothing(t *testing.T) {
+	repo := newStore(t)
+	c := put(t, repo, extent("S0000007.LOG"), Facts{}, []byte("content"))
+	other := newStore(t)
+	assertErrorIs(t, other.Remove(t.Context(), c), ErrNotFound)
+	if _, err := os.Stat(other.path); !errors.Is(err, os.ErrNotExist) {
+		t.Error("the store directory was created")
+	}
+	assertErrorIs(t, NewExternal("brms").Remove(t.Context(), c), ErrExternal)
+}
+
+// After a power failure at any operation, the copy is either intact or not listed, and
+// the next writer completes the removal.
+func TestPowerLostWhileRemoving(t *testing.T) {
+	content := randomBytes(8, 3000)
+	contents := map[string][]byte{"AMQA000006": content, "AMQA000007": content}
+	for _, compress := range []bool{false, true} {
+		t.Run(fmt.Sprintf("compress=%t", compress), func(t *testing.T) {
+			finished := false
+			for after := 0; !finished; after++ {
+				for seed := range 6 {
+					files := crashtest.New()
+					repo := newStoreOn(files, compress)
+					put(t, repo, receiver("AMQA000006"), testMetadata(), content)
+					c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+					failPowerAfter(files, after)
+					err := newStoreOn(files, compress).Remove(t.Context(), c)
+					finished = err == nil
+					crashDisk(files, seed)
+					repo = newStoreOn(files, compress)
+					if n := assertCopiesIntact(t, repo, contents); n < 1 || finished && n != 1 {
+						t.Fatalf("after %d operations: %d copies, %v", after, n, err)
+					}
+					n := assertCopiesIntact(t, repo, contents)
+					put(t, repo, receiver("AMQA000006"), testMetadata(), content) // already stored, so this only cleans up
+					assertNoLeftovers(t, files, n)
+					put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+					assertNoLeftovers(t, files, 2)
+				}
+			}
+		})
+	}
+}
+
+// Completing an interrupted removal never removes a newer copy of the segment.
+func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
+	content := randomBytes(9, 3000)
+	contents := map[string][]byte{"AMQA000007": content}
+	finished := false
+	for after := 0; !finished; after++ {
+		for seed := range 6 {
+			files := crashtest.New()
+			repo := newStoreOn(files, false)
+			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+			errInjected := errors.New("broken")
+			injectFault(files, crashtest.Remove, errInjected)
+			assertErrorIs(t, repo.Remove(t.Context(), c), errInjected) // fails after renaming the manifest
+			if n := assertCopiesIntact(t, repo, contents); n != 0 {
+				t.Fatalf("%d copies", n)
+			}
+			failPowerAfter(files, after)
+			_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content)) // the same process
+			finished = err == nil
+			crashDisk(files, seed)
+			repo = newStoreOn(files, false)
+			if n := assertCopiesIntact(t, repo, contents); finished && n != 1 {
+				t.Fatalf("after %d operations: Put succeeded, but the copy is not listed", after)
+			}
+			put(t, repo, receiver("AMQA000008"), testMetadata(), content) // triggers cleanup
+			contents["AMQA000008"] = content
+			if n := assertCopiesIntact(t, repo, contents); finished && n != 2 {
+				t.Fatalf("after %d operations: cleanup removed the new copy", after)
+			} else {
+				assertCleanedUp(t, files, n)
+			}
+		}
+	}
+}
+
+// assertCleanedUp checks the number of manifests and that no temporary files or
+// tombstones remain.
+func assertCleanedUp(t *testing.T, files *crashtest.Disk, copies int) {
+	t.Helper()
+	names, err := files.List("ORDERS.qm")
+	manifests := 0
+	for _, name := range names {
+		if strings.HasSuffix(name, manifestSuffix) {
+			manifests++
+		}
+		if strings.HasSuffix(name, tempSuffix) || strings.HasSuffix(name, removedSuffix) {
+			t.Fatalf("left %v", names)
+		}
+	}
+	if err != nil || manifests != copies {
+		t.Fatalf("%d copies, left %v, %v", copies, names, err)
+	}
+}
+
+func TestNextWriterCompletesRemoval(t *testing.T) {
+	repo := newStore(t)
+	c := put(t, repo, extent("S0000007.LOG"), Facts{}, []byte("content"))
+	manifest := globStore(t, repo, "*.json")[0]
+	if err := os.Rename(manifest, strings.TrimSuffix(manifest, manifestSuffix)+removedSuffix); err != nil {
+		t.Fatal(err)
+	}
+	if copies, errs := listAll(repo, "ORDERS"); len(copies)+len(errs) != 0 {
+		t.Errorf("a partly removed copy is listed: %+v, %v", copies, errs)
+	}
+	assertErrorIs(t, repo.Verify(t.Context(), c), ErrNotFound)
+	put(t, newStoreAt(t, repo.path), extent("S0000008.LOG"), Facts{}, []byte("content"))
+	if leftovers, err := filepath.Glob(filepath.Join(repo.path, "*.qm", "*S0000007*")); err != nil || len(leftovers) != 0 {
+		t.Errorf("left %v, %v", leftovers, err)
+	}
+}

@@ -1,0 +1,381 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"testing/iotest"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+func TestPutListVerifyOpen(t *testing.T) {
+	for name, change := range map[string]func(*Config){"uncompressed": func(*Config) {}, "compressed": withCompression} {
+		for _, size := range []int{1, 511, blockSize, 3*blockSize + 7} {
+			t.Run(name, func(t *testing.T) {
+				repo := newStore(t, change)
+				content := randomBytes(1, size)
+				c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
+				want := recovery.Copy{
+					Segment: receiver("AMQA000007").ID, Store: "vault", Opened: testMetadata().Opened, Closed: testMetadata().Closed,
+					From: "9120044", To: "9531915", Bytes: int64(size), SHA256: digestOf(content), Verified: true,
+				}
+				if diff := cmp.Diff(want, c); diff != "" {
+					t.Error(diff)
+				}
+				if diff := cmp.Diff(want, onlyCopy(t, repo)); diff != "" {
+					t.Error(diff)
+				}
+				if err := repo.Verify(t.Context(), c); err != nil {
+					t.Error(err)
+				}
+				if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
+					t.Errorf("restored %d bytes, %v", len(got), err)
+				}
+			})
+		}
+	}
+}
+
+func TestEntriesIncludeManifest(t *testing.T) {
+	repo := newStore(t)
+	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("x"))
+	for e, err := range repo.Entries(t.Context(), "") {
+		if err != nil || e.Problem != nil {
+			t.Fatal(err, e.Problem)
+		}
+		if diff := cmp.Diff(testMetadata().Marks, e.Manifest.Marks); diff != "" || e.Manifest.Run != "run-1" || !e.Manifest.Made.Equal(testTime) {
+			t.Errorf("%+v\n%s", e.Manifest, diff)
+		}
+	}
+}
+
+func TestPermissions(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no permission bits")
+	}
+	repo := newStore(t)
+	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("message"))
+	err := filepath.Walk(repo.path, func(path string, info os.FileInfo, err error) error {
+		if err != nil {
+			return err
+		}
+		if want := map[bool]os.FileMode{true: 0o700, false: 0o600}[info.IsDir()]; info.Mode().Perm() != want {
+			t.Errorf("%s has mode %04o", path, info.Mode().Perm())
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chmod(repo.path, 0o750); err != nil { // nolint:gosec // deliberately insecure
+		t.Fatal(err)
+	}
+	_, err = repo.Put(t.Context(), receiver("AMQA000008"), testMetadata(), strings.NewReader("x"))
+	assertErrorIs(t, err, ErrInsecureMode)
+	_, errs := listAll(repo, "ORDERS")
+	assertErrorIs(t, errors.Join(errs...), ErrInsecureMode)
+}
+
+func TestPutValidation(t *testing.T) {
+	change := func(f func(*recovery.Segment, *Facts)) func() (recovery.Segment, Facts, io.Reader) {
+		return func() (recovery.Segment, Facts, io.Reader) {
+			s, meta := receiver("AMQA000007"), testMetadata()
+			f(&s, &meta)
+			return s, meta, strings.NewReader("content")
+		}
+	}
+	errInjected := errors.New("broken")
+	with := func(r io.Reader) func() (recovery.Segment, Facts, io.Reader) {
+		return func() (recovery.Segment, Facts, io.Reader) { return receiver("AMQA000007"), testMetadata(), r }
+	}
+	tests := map[string]struct {
+		input func() (recovery.Segment, Facts, io.Reader)
+		want  error
+	}{
+		"attached":           {change(func(s *recovery.Segment, _ *Facts) { s.State = recovery.Current }), ErrInvalidSegment},
+		"no detach time":     {change(func(_ *recovery.Segment, f *Facts) { f.Closed = "" }), ErrInvalidSegment},
+		"no attach time":     {change(func(_ *recovery.Segment, f *Facts) { f.Opened = "" }), ErrInvalidSegment},
+		"invalid time":       {change(func(_ *recovery.Segment, f *Facts) { f.Opened = "yesterday" }), ErrInvalidSegment},
+		"no queue manager":   {change(func(s *recovery.Segment, _ *Facts) { s.ID.QueueManager = "" }), ErrInvalidSegment},
+		"no name":            {change(func(s *recovery.Segment, _ *Facts) { s.ID.Name = "" }), ErrInvalidSegment},
+		"NUL byte":           {change(func(s *recovery.Segment, _ *Facts) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
+		"not UTF-8":          {change(func(s *recovery.Segment, _ *Facts) { s.ID.Library = "\xff" }), ErrInvalidSegment},
+		"name too long":      {change(func(s *recovery.Segment, _ *Facts) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
+		"unknown form":       {change(func(_ *recovery.Segment, f *Facts) { f.Form = "tape" }), ErrInvalidSegment},
+		"wrong size":         {change(func(_ *recovery.Segment, f *Facts) { f.Bytes = 8 }), ErrInvalidSegment},
+		"empty":              {with(strings.NewReader("")), ErrInvalidSegment},
+		"read error":         {with(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errInjected))), errInjected},
+		"read timeout":       {with(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
+		"local log":          {change(func(_ *recovery.Segment, f *Facts) { f.Log = "." }), nil},
+		"lower-case library": {change(func(s *recovery.Segment, _ *Facts) { s.ID.Library = "qmorders" }), nil},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			repo := newStore(t)
+			segment, meta, content := test.input()
+			_, err := repo.Put(t.Context(), segment, meta, content)
+			assertErrorIs(t, err, test.want)
+			if test.want == nil {
+				return
+			}
+			if copies, errs := listAll(repo, ""); len(copies) != 0 || len(errs) != 0 {
+				t.Errorf("listed %v, %v", copies, errs)
+			}
+			if leftovers := globStore(t, repo, "*.*"); len(leftovers) != 0 {
+				t.Errorf("left %v", leftovers)
+			}
+		})
+	}
+}
+
+func TestCanceledContext(t *testing.T) {
+	repo := newStore(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := repo.Put(ctx, receiver("AMQA000007"), testMetadata(), strings.NewReader("x"))
+	assertErrorIs(t, err, context.Canceled)
+	c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("x"))
+	assertErrorIs(t, repo.Verify(ctx, c), context.Canceled)
+	if !onlyCopy(t, repo).Verified {
+		t.Error("a canceled Verify marked the copy as damaged")
+	}
+}
+
+func TestInvalidConfig(t *testing.T) {
+	for _, s := range []Config{{}, {Name: "vault"}, {Path: "x"}} {
+		if _, err := NewRepository(s); err == nil {
+			t.Errorf("%+v was accepted", s)
+		}
+	}
+}
+
+func TestPutIsIdempotent(t *testing.T) {
+	repo := newStore(t)
+	first := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+	f := testMetadata()
+	f.Opened, f.Run = "2026-05-27 12:20:00", "run-2" // the same time in another format
+	if again := put(t, newStoreAt(t, repo.path), receiver("AMQA000007"), f, []byte("content")); again != first {
+		t.Errorf("got %+v, want %+v", again, first)
+	}
+	onlyCopy(t, repo)
+	_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("another"))
+	assertErrorIs(t, err, ErrConflict)
+	if got, err := readCopy(repo, onlyCopy(t, repo)); string(got) != "content" || err != nil {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func newStoreAt(t *testing.T, path string) *Repository {
+	return newStore(t, func(s *Config) { s.Path = path })
+}
+
+// Names are reused when receiver or extent numbers wrap, and after a restore.
+func TestReusedSegmentNames(t *testing.T) {
+	repo := newStore(t)
+	later := testMetadata()
+	later.Opened, later.Closed = "2029-05-27-12.20.00.000000", "2029-05-27-13.59.00.000000"
+	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("first"))
+	put(t, repo, receiver("AMQA000007"), later, []byte("second"))
+	extent, wrapped := Facts{First: "1:0"}, Facts{First: "9:0"}
+	put(t, repo, receiver("S0000007.LOG"), extent, []byte("third"))
+	put(t, repo, receiver("S0000007.LOG"), wrapped, []byte("fourth"))
+	copies, errs := listAll(repo, "ORDERS")
+	if len(copies) != 4 || len(errs) != 0 {
+		t.Fatalf("%+v, %v", copies, errs)
+	}
+	seen := map[string]bool{}
+	for _, c := range copies {
+		b, err := readCopy(repo, c)
+		if err != nil || seen[string(b)] {
+			t.Errorf("%q, %v", b, err)
+		}
+		seen[string(b)] = true
+	}
+}
+
+// Two saves of one receiver are never identical, so the existing copy is kept.
+func TestSaveFileIsNotCompared(t *testing.T) {
+	repo := newStore(t, func(s *Config) { s.Form = SaveFile })
+	f := testMetadata()
+	f.Origin = "MQSAVF/AMQA000007"
+	first := put(t, repo, receiver("AMQA000007"), f, []byte("saved on Monday"))
+	if again := put(t, repo, receiver("AMQA000007"), f, []byte("saved on Tuesday")); again != first {
+		t.Errorf("%+v, want %+v", again, first)
+	}
+	for e := range repo.Entries(t.Context(), "ORDERS") {
+		if e.Manifest.Form != SaveFile || e.Manifest.Origin != f.Origin {
+			t.Errorf("%+v", e.Manifest)
+		}
+	}
+	if len(globStore(t, repo, "*.savf")) != 1 {
+		t.Error("the save file is missing")
+	}
+}
+
+const putChildArg = "put-for-test"
+
+// putChild is a child process that archives one segment. Its arguments are PATH NAME
+// CONTENT.
+func putChild(args []string) int {
+	repo, err := NewRepository(Config{Name: "vault", Path: args[0]})
+	if err == nil {
+		content := bytes.Repeat([]byte(args[2]), 1<<18)
+		_, err = repo.Put(context.Background(), receiver(args[1]), testMetadata(), bytes.NewReader(content))
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return 0
+}
+
+func TestConcurrentPutProcesses(t *testing.T) {
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "vault")
+	var wg sync.WaitGroup
+	for range 6 {
+		wg.Go(func() {
+			if out, err := exec.CommandContext(t.Context(), binary, putChildArg, path, "AMQA000007", "content").CombinedOutput(); err != nil {
+				t.Errorf("%v: %s", err, out)
+			}
+		})
+	}
+	wg.Wait()
+	repo := newStoreAt(t, path)
+	c := onlyCopy(t, repo)
+	if err := repo.Verify(t.Context(), c); err != nil || !c.Verified {
+		t.Errorf("%+v, %v", c, err)
+	}
+	if got := globStore(t, repo, "*"); len(got) != 3 { // manifest, content, lock
+		t.Errorf("left %v", got)
+	}
+}
+
+func TestConcurrentPutGoroutines(t *testing.T) {
+	repo := newStore(t)
+	var wg sync.WaitGroup
+	for i := range 12 {
+		wg.Go(func() {
+			name := fmt.Sprintf("AMQA%06d", i/2)
+			if _, err := repo.Put(t.Context(), receiver(name), testMetadata(), strings.NewReader(name)); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	wg.Wait()
+	if copies, errs := listAll(repo, "ORDERS"); len(copies) != 6 || len(errs) != 0 {
+		t.Errorf("%+v, %v", copies, errs)
+	}
+}
+
+// Extents have no library or times, so the log's incarnation distinguishes extents of the
+// same name.
+func TestExtentsOfTwoIncarnations(t *testing.T) {
+	for name, encoding := range encodings {
+		t.Run(name, func(t *testing.T) {
+			repo := newStore(t, func(s *Config) { s.Compress = encoding.compress })
+			metadata := func(incarnation string) Facts {
+				return Facts{First: "7", Last: "7", Incarnation: incarnation, Mode: "0660", Owner: "mqm", Group: "mqm"}
+			}
+			before := "ORDERS_2024-01-09_12.00.00 2024-01-09 12:00:01 /var/mqm/log/ORDERS/active/"
+			contents := map[string]string{before: "one", "ORDERS_2026-05-01_08.00.00 " + strings.Repeat("/longer", 200): "another", "": "unknown incarnation"}
+			for incarnation, content := range contents {
+				c := encoding.put(t, repo, extent("S0000007.LOG"), metadata(incarnation), []byte(content))
+				if c.Incarnation != incarnation || c.From != "7" || c.To != "7" {
+					t.Errorf("%+v", c)
+				}
+			}
+			copies, errs := listAll(repo, "ORDERS")
+			if len(copies) != len(contents) || len(errs) != 0 {
+				t.Fatalf("%+v, %v", copies, errs)
+			}
+			for _, c := range copies {
+				got, err := readCopy(repo, c)
+				if string(got) != contents[c.Incarnation] || err != nil || repo.Verify(t.Context(), c) != nil {
+					t.Errorf("%q: %q, %v", c.Incarnation, got, err)
+				}
+			}
+			for e := range repo.Entries(t.Context(), "ORDERS") {
+				if diff := cmp.Diff([]string{"0660", "mqm", "mqm"}, []string{e.Manifest.Mode, e.Manifest.Owner, e.Manifest.Group}); diff != "" {
+					t.Error(diff)
+				}
+			}
+			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), metadata(before), strings.NewReader("one and more"))
+			assertErrorIs(t, err, ErrConflict)
+			if again := put(t, repo, extent("S0000007.LOG"), metadata(before), []byte("one")); again.Incarnation != before {
+				t.Errorf("%+v", again)
+			}
+		})
+	}
+}
+
+// Copies without an incarnation keep the file names that earlier versions gave them. The
+// incarnation does not affect a receiver's file name.
+func TestFileNamesAreStable(t *testing.T) {
+	old := Manifest{QueueManager: "ORDERS", Segment: "S0000007.LOG", First: "7", Last: "7"}
+	receiver := Manifest{QueueManager: "ORDERS", Library: "QMORDERS", Segment: "AMQA000007", Opened: testMetadata().Opened, Closed: testMetadata().Closed}
+	newExtent, newReceiver := old, receiver
+	newExtent.Incarnation, newReceiver.Incarnation = "ORDERS_1", "ORDERS_1"
+	const oldPath = "ORDERS.qm/=.S0000007=2ELOG.=.5860F667E744383F.json"
+	const receiverPath = "ORDERS.qm/QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7.json"
+	if old.identity().manifestPath() != oldPath || receiver.identity().manifestPath() != receiverPath || newReceiver.identity().manifestPath() != receiverPath {
+		t.Errorf("%s, %s, %s", old.identity().manifestPath(), receiver.identity().manifestPath(), newReceiver.identity().manifestPath())
+	}
+	if newExtent.identity().stem() == old.identity().stem() {
+		t.Error("the incarnation does not affect an extent's file name")
+	}
+}
+
+// Only files that can contain log records are accepted as extents.
+func TestInvalidExtents(t *testing.T) {
+	for _, name := range []string{
+		"R0000007.LOG", "amqhlctl.lfh", "nativeha.ini", "S000007.LOG", "S00000007.LOG", "s0000007.log", "S0000007.LOG.Z", "xS0000007.LOG", "S0000007.LOG\n",
+		"S000000٧.LOG", "S-000001.LOG",
+	} {
+		repo := newStore(t)
+		_, err := repo.Put(t.Context(), extent(name), Facts{}, strings.NewReader("content"))
+		assertErrorIs(t, err, ErrInvalidSegment)
+	}
+	for _, state := range []recovery.State{recovery.Current, recovery.Reuse} {
+		s := extent("S0000007.LOG")
+		s.State = state
+		_, err := newStore(t).Put(t.Context(), s, Facts{}, strings.NewReader("content"))
+		assertErrorIs(t, err, ErrInvalidSegment)
+	}
+	for _, incarnation := range []string{" ORDERS", "a\x00b", strings.Repeat("x", maxIncarnationLen+1), "\xff"} {
+		_, err := newStore(t).Put(t.Context(), extent("S0000007.LOG"), Facts{Incarnation: incarnation}, strings.NewReader("content"))
+		assertErrorIs(t, err, ErrInvalidSegment)
+	}
+}
+
+// Extent numbers wrap after 9999999. The store infers no order from names.
+func TestExtentNumberWraparound(t *testing.T) {
+	repo := newStore(t, withCompression)
+	for _, number := range []string{"9999998", "9999999", "0000000", "0000001"} {
+		put(t, repo, extent("S"+number+".LOG"), Facts{First: number, Last: number, Incarnation: "ORDERS_1"}, []byte(number))
+	}
+	copies, errs := listAll(repo, "ORDERS")
+	if len(copies) != 4 || len(errs) != 0 {
+		t.Errorf("%+v, %v", copies, errs)
+	}
+	for _, c := range copies {
+		if got, err := readCopy(repo, c); err != nil || !bytes.Contains([]byte(c.Segment.Name), got) {
+			t.Errorf("%s holds %q, %v", c.Segment, got, err)
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package store
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/ibmi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/transcript"
+)
+
+func TestManifestsCSV(t *testing.T) {
+	repo := newStore(t)
+	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+	lost := receiver("AMQA000008")
+	put(t, repo, lost, testMetadata(), []byte("content"))
+	removeFile(t, globStore(t, repo, "*AMQA000008*.segment")[0])
+	other := receiver("AMQA000009")
+	other.ID.QueueManager = "PAYROLL"
+	put(t, repo, other, testMetadata(), []byte("content"))
+	put(t, repo, extent("S0000007.LOG"), Facts{First: "7", Last: "7", Incarnation: `ORDERS_2026-05-01 <0:0:0:0> /var/mqm/"log",1`}, []byte("content"))
+
+	got, err := Manifests(t.Context(), []Store{NewExternal("brms"), repo}, "ORDERS")
+	if err != nil {
+		t.Fatal(err)
+	}
+	sha := digestOf([]byte("content"))
+	want := "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED,INCARNATION\n" +
+		"vault,ORDERS,,S0000007.LOG,,,7,7,7," + sha + `,YES,"ORDERS_2026-05-01 <0:0:0:0> /var/mqm/""log"",1"` + "\n" +
+		"vault,ORDERS,QMORDERS,AMQA000007,2026-05-27-12.20.00.000000,2026-05-27-13.59.00.000000,9120044,9531915,7," + sha + ",YES,\n" +
+		"vault,ORDERS,QMORDERS,AMQA000008,2026-05-27-12.20.00.000000,2026-05-27-13.59.00.000000,9120044,9531915,7," + sha + ",NO,\n"
+	if diff := cmp.Diff(want, string(got)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestManifestsCSVWithDamagedManifest(t *testing.T) {
+	repo := newStore(t)
+	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
+	put(t, repo, receiver("AMQA000008"), testMetadata(), []byte("content"))
+	editFile(t, globStore(t, repo, "*AMQA000007*.json")[0], flipBit)
+	got, err := Manifests(t.Context(), []Store{repo}, "ORDERS")
+	assertErrorIs(t, err, ErrManifest)
+	if strings.Contains(string(got), "AMQA000007") || !strings.Contains(string(got), "AMQA000008") {
+		t.Errorf("%s", got)
+	}
+	if _, err := Manifests(t.Context(), nil, ""); err == nil {
+		t.Error("an empty queue manager name was accepted")
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = Manifests(ctx, []Store{repo}, "ORDERS")
+	assertErrorIs(t, err, context.Canceled)
+}
+
+// storeQuerier answers STORE queries from stores and delegates all others.
+type storeQuerier struct {
+	mq.Asker
+	stores []Store
+}
+
+func (a storeQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language != mq.Store {
+		return a.Asker.Ask(ctx, q)
+	}
+	body, err := Manifests(ctx, a.stores, q.QueueManager)
+	return mq.Answer{Body: body}, err
+}
+
+// The observer recognizes archived receivers as copies of its segments.
+func TestObserverReadsManifestsCSV(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "orders.mqt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	recorded, err := transcript.Parse("orders.mqt", strings.NewReader(string(text)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	target := recorded.Targets()[0]
+	before, err := ibmi.ReadJournal(t.Context(), recorded.Player(), target)
+	if err != nil {
+		t.Fatal(err)
+	}
+	repo := newStore(t)
+	var want []recovery.Copy
+	for i, r := range before.Receivers[:3] {
+		f := Facts{Opened: r.Attach.String(), Closed: r.Detach.String(), Marks: MarksOf(before.Inventory.Needs), Run: "run-1"}
+		c := put(t, repo, before.Inventory.Segments[i], f, []byte(r.ID.Name))
+		want = append(want, c)
+	}
+	after, err := ibmi.ReadJournal(t.Context(), storeQuerier{recorded.Player(), []Store{repo}}, target)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(want, after.Inventory.Copies); diff != "" {
+		t.Error(diff)
+	}
+}

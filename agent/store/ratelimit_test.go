@@ -1,0 +1,112 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"time"
+
+	"bytes"
+)
+
+func TestRateLimit(t *testing.T) {
+	for _, test := range []struct {
+		rate             int64
+		bytes            int
+		minTime, maxTime time.Duration
+	}{
+		{0, 10 << 20, 0, 0},
+		{1 << 20, 10 << 20, 9900 * time.Millisecond, 10 * time.Second},
+		{100, 10_000, 94 * time.Second, 100 * time.Second},
+		{1, 10, 0, 10 * time.Second},
+		{1 << 40, 10 << 20, 0, time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			start := time.Now()
+			n, err := io.Copy(io.Discard, &throttledReader{ctx: t.Context(), src: bytes.NewReader(make([]byte, test.bytes)), limiter: newLimiter(test.rate)})
+			if elapsed := time.Since(start); err != nil || n != int64(test.bytes) || elapsed < test.minTime || elapsed > test.maxTime {
+				t.Errorf("%d bytes at %d B/s took %s, %v", n, test.rate, elapsed, err)
+			}
+		})
+	}
+}
+
+// A source that is slower than the rate is not slowed further.
+func TestRateLimitSlowSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow := readerFunc(func(b []byte) (int, error) {
+			time.Sleep(time.Second) // fake clock
+			return copy(b, "x"), nil
+		})
+		start := time.Now()
+		if _, err := io.CopyN(io.Discard, &throttledReader{ctx: t.Context(), src: slow, limiter: newLimiter(2)}, 10); err != nil || time.Since(start) != 10*time.Second {
+			t.Errorf("took %s, %v", time.Since(start), err)
+		}
+	})
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
+
+func TestRateLimitContextDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		start := time.Now()
+		_, err := io.Copy(io.Discard, &throttledReader{ctx: ctx, src: iotest.OneByteReader(bytes.NewReader(make([]byte, 1000))), limiter: newLimiter(1)})
+		if !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Minute {
+			t.Errorf("%v after %s", err, time.Since(start))
+		}
+	})
+}
+
+// The limit applies to the sum of concurrent reads.
+func TestRateLimitIsShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		shared, start := newLimiter(1<<20), time.Now()
+		var wg sync.WaitGroup
+		for range 4 {
+			wg.Go(func() {
+				_, err := io.Copy(io.Discard, &throttledReader{ctx: t.Context(), src: bytes.NewReader(make([]byte, 5<<20)), limiter: shared})
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		wg.Wait()
+		if elapsed := time.Since(start); elapsed < 19*time.Second || elapsed > 20*time.Second {
+			t.Errorf("20 MiB at 1 MiB a second took %s", elapsed)
+		}
+	})
+}
+
+// Only local logs are rate limited by default.
+func TestDefaultRateLimit(t *testing.T) {
+	for name, test := range map[string]struct {
+		rate      int64
+		fullSpeed bool
+		log       string
+		want      int64 // bytes per second; 0 means no limit
+	}{
+		"local log":                   {0, false, "/var/mqm/log/QM1/active", defaultLogRate},
+		"higher configured rate":      {defaultLogRate * 4, false, "/var/mqm/log/QM1/active", defaultLogRate * 4},
+		"lower configured rate":       {1 << 20, false, "/var/mqm/log/QM1/active", 1 << 20},
+		"remote log":                  {0, false, "", 0},
+		"remote log, configured rate": {1 << 20, false, "", 1 << 20},
+		"full speed":                  {0, true, "/var/mqm/log/QM1/active", 0},
+	} {
+		repo := newStore(t, func(s *Config) { s.Rate, s.FullSpeed = test.rate, test.fullSpeed })
+		var got int64
+		if limiter := repo.limiterFor(Facts{Log: test.log}); limiter != nil {
+			got = int64(limiter.Limit())
+		}
+		if got != test.want {
+			t.Errorf("%s: %d bytes a second, want %d", name, got, test.want)
+		}
+	}
+}

@@ -1,0 +1,463 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// Config configures a [Repository].
+type Config struct {
+	// Name is the name of the store in the configuration.
+	Name string
+	// Path is the directory of the manifests. The first Put creates it with mode
+	// 0700. An existing directory must not be accessible to other users.
+	Path string
+	// Backend holds the content. If nil, content is stored in files next to the
+	// manifests.
+	Backend Backend
+	// Compress enables zstd compression if Backend is nil.
+	Compress bool
+	// Sequential allows only one Backend.Write at a time.
+	Sequential bool
+	// Form is the default form of archived content. Empty means Plain.
+	Form Form
+	// Rate limits how fast segments are read, in bytes per second over all
+	// concurrent Puts. Zero means 100 MiB/s for local logs and no limit otherwise.
+	Rate int64
+	// FullSpeed disables the default rate limit. It also disables the low priority
+	// (Linux only) at which local logs are copied and copies are verified.
+	FullSpeed bool
+	// CheckLog, if not nil, can reject a Put based on the path of the log.
+	CheckLog func(logPath string) error
+	// Now returns the current time. Nil means time.Now.
+	Now func() time.Time
+}
+
+// Repository is a store that records its copies in manifests in a local directory
+// and leaves their content to a [Backend].
+type Repository struct {
+	name         string
+	path         string  // absolute
+	files        fsys.FS // rooted at path
+	backend      Backend
+	locks        *lockManager
+	writeSlots   chan struct{} // semaphore for Backend.Write
+	defaultForm  Form
+	limiter      *rate.Limiter // for remote logs; nil means no limit
+	localLimiter *rate.Limiter // for local logs
+	fullSpeed    bool
+	checkLog     func(logPath string) error
+	now          func() time.Time
+}
+
+var _ Catalogue = (*Repository)(nil)
+
+// NewRepository returns a repository. It does not access the file system.
+func NewRepository(config Config) (*Repository, error) {
+	if config.Name == "" || config.Path == "" {
+		return nil, errors.New("a store requires a name and a path")
+	}
+	path, err := filepath.Abs(config.Path)
+	if err != nil {
+		return nil, fmt.Errorf("store %s: %w", config.Name, err)
+	}
+	config.Path = path
+	return newRepository(config, newSafeFS(path), fileLock(path)), nil
+}
+
+func newRepository(config Config, files fsys.FS, lock lockFunc) *Repository {
+	r := &Repository{
+		name: config.Name, path: config.Path, files: files, backend: config.Backend, locks: newLockManager(lock),
+		writeSlots: sharedPool.puts, defaultForm: cmp.Or(config.Form, Plain), limiter: newLimiter(config.Rate),
+		fullSpeed: config.FullSpeed, checkLog: config.CheckLog, now: config.Now,
+	}
+	r.localLimiter = r.limiter
+	if r.limiter == nil && !config.FullSpeed {
+		r.localLimiter = newLimiter(defaultLogRate)
+	}
+	if r.backend == nil {
+		backend := fileBackend{files: files}
+		if config.Compress {
+			backend.frameSize = frameBytes
+		}
+		r.backend = backend
+	}
+	if config.Sequential {
+		r.writeSlots = make(chan struct{}, 1)
+	}
+	if r.now == nil {
+		r.now = time.Now
+	}
+	return r
+}
+
+// Path returns the absolute path of the repository's directory.
+func (r *Repository) Path() string { return r.path }
+
+// Pruner implements [Store].
+func (r *Repository) Pruner() (Pruner, bool) {
+	if !r.backend.CanRemove() {
+		return nil, false
+	}
+	return r, true
+}
+
+// Entry is a copy and its manifest.
+type Entry struct {
+	Manifest Manifest
+	Copy     recovery.Copy
+	// Problem is the reason the copy is unusable, or nil if it is verified.
+	Problem error
+}
+
+// Name implements [Store].
+func (r *Repository) Name() string { return r.name }
+
+// CheckExists implements [Catalog].
+func (r *Repository) CheckExists(queueManager string) error {
+	dirs := []string{r.path}
+	if queueManager != "" { // the root may be an empty mount point
+		dirs = append(dirs, filepath.Join(r.path, queueManagerDir(queueManager)))
+	}
+	for _, dir := range dirs {
+		if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf(`store %q %w: directory %s does not exist; mount it or correct "path" in the store block`, r.name, ErrMissing, dir)
+		}
+	}
+	if qmDirs, err := r.queueManagerDirs(queueManager); err == nil && len(qmDirs) == 0 {
+		return fmt.Errorf("store %q %w or unused: directory %s has no copies; check that it is mounted", r.name, ErrMissing, r.path)
+	}
+	return nil
+}
+
+// List implements [Store].
+func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[recovery.Copy, error] {
+	return func(yield func(recovery.Copy, error) bool) {
+		for entry, err := range r.Entries(ctx, queueManager) {
+			if !yield(entry.Copy, err) {
+				return
+			}
+		}
+	}
+}
+
+// Entries implements [Catalog]. Each error names the file, and wraps ErrBadManifest if
+// the manifest is damaged. Iteration continues after such an error.
+func (r *Repository) Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		dirs, err := r.queueManagerDirs(queueManager)
+		if err != nil {
+			yield(Entry{}, fmt.Errorf("store %s: listing: %w", r.name, err))
+			return
+		}
+		for _, dir := range dirs {
+			if !r.yieldEntries(ctx, dir, yield) {
+				return
+			}
+		}
+	}
+}
+
+// queueManagerDirs returns the directory of queueManager or, if it is empty, of all queue
+// managers.
+func (r *Repository) queueManagerDirs(queueManager string) ([]string, error) {
+	if queueManager != "" {
+		return []string{queueManagerDir(queueManager)}, nil
+	}
+	names, err := r.files.List(".")
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	var dirs []string
+	for _, name := range names {
+		if strings.HasSuffix(name, dirSuffix) {
+			dirs = append(dirs, name)
+		}
+	}
+	return dirs, nil
+}
+
+func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(Entry, error) bool) bool {
+	names, err := r.files.List(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return true
+	}
+	if err != nil {
+		return yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, dir, err))
+	}
+	for _, name := range names {
+		if !strings.HasSuffix(name, manifestSuffix) {
+			continue
+		}
+		if err := ctx.Err(); err != nil {
+			yield(Entry{}, fmt.Errorf("store %s: listing %s: %w", r.name, dir, err))
+			return false
+		}
+		m, err := r.readManifest(dir + "/" + name)
+		if err != nil {
+			err = fmt.Errorf("store %s: %w", r.name, err)
+		}
+		if !yield(r.entry(m, err)) {
+			return false
+		}
+	}
+	return true
+}
+
+func (r *Repository) entry(m Manifest, err error) (Entry, error) {
+	if err != nil {
+		return Entry{}, err
+	}
+	problem := r.backend.Stat(m)
+	if problem == nil && m.Damage != nil {
+		problem = fmt.Errorf("%w: detected %s: %s", ErrDamaged, m.Damage.Detected.Format(time.RFC3339), m.Damage.Reason)
+	}
+	return Entry{m, m.toCopy(r.name, problem == nil), problem}, nil
+}
+
+// parseManifest reads a manifest file and checks that it has the right name. A manifest
+// copied to another name would otherwise vouch for a different segment.
+func (r *Repository) readManifest(name string) (Manifest, error) {
+	text, err := readManifestFile(r.files, name)
+	if err != nil {
+		return Manifest{}, fmt.Errorf("reading %s: %w", name, err)
+	}
+	m, err := parseManifest(text)
+	if err != nil {
+		return Manifest{}, fmt.Errorf("%s: %w", name, err)
+	}
+	if wantName := m.identity().manifestPath(); wantName != name {
+		return Manifest{}, fmt.Errorf("%s: %w: its file name should be %s", name, ErrManifest, wantName)
+	}
+	return m, nil
+}
+
+// find returns the manifest of a segment, or ErrNotFound.
+func (r *Repository) find(i identity) (Manifest, error) {
+	m, err := r.readManifest(i.manifestPath())
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return Manifest{}, ErrNotFound
+	case err == nil && m.identity() != i:
+		return Manifest{}, fmt.Errorf("%s: %w: it describes a different segment", i.manifestPath(), ErrManifest)
+	}
+	return m, err
+}
+
+// manifestOf returns the manifest of cp. It returns ErrNotFound if the stored copy has a
+// different digest.
+func (r *Repository) manifestOf(cp recovery.Copy) (Manifest, error) {
+	m, err := r.find(identityOf(cp))
+	if err == nil && m.SHA256 != cp.SHA256 {
+		err = fmt.Errorf("want SHA-256 %s, found %s: %w", cp.SHA256, m.SHA256, ErrNotFound)
+	}
+	return m, err
+}
+
+// writeManifest writes m durably. The caller must hold the segment lock.
+func (r *Repository) writeManifest(m Manifest) error {
+	text, err := m.encode()
+	if err != nil {
+		return err
+	}
+	if err := writeAtomic(r.files, m.identity().manifestPath(), text); err != nil {
+		return fmt.Errorf("writing the manifest: %w", err)
+	}
+	return nil
+}
+
+// lockSegment creates the queue manager's directory and locks the segment for writing.
+// The goroutine that acquires the directory lock first cleans up after any crash.
+func (r *Repository) lockSegment(ctx context.Context, i identity) (release func() error, err error) {
+	dir := queueManagerDir(i.segment.QueueManager)
+	if err := r.files.MkdirAll(dir); err != nil {
+		return nil, err
+	}
+	return r.locks.acquire(ctx, dir, i.stem(), func() error { return cleanUpAfterCrash(r.files, dir) })
+}
+
+// recordVerification updates the damage status in the manifest if the verification result
+// changes it. The returned error always includes result, so damage is reported even if it
+// cannot be recorded.
+func (r *Repository) recordVerification(ctx context.Context, m Manifest, result error) error {
+	damaged := errors.Is(result, ErrDamaged)
+	if !damaged && result != nil || damaged == (m.Damage != nil) {
+		return result
+	}
+	release, err := r.lockSegment(ctx, m.identity())
+	if err != nil {
+		return errors.Join(result, fmt.Errorf("recording the verification result: %w", err))
+	}
+	current, err := r.find(m.identity())
+	if err == nil && current.SHA256 == m.SHA256 && current.Made.Equal(m.Made) { // otherwise the copy was replaced meanwhile
+		current.Damage = nil
+		if damaged {
+			current.Damage = &Damage{r.now().UTC().Round(0), result.Error()}
+		}
+		err = r.writeManifest(current)
+	}
+	return errors.Join(result, err, release())
+}
+
+// Put archives a segment. Once it returns nil, the copy survives a power failure.
+//
+// If an intact copy exists, Put compares content with it and returns it, or returns
+// ErrConflict if they differ. Save files are not compared, because two saves of one
+// receiver are never identical. A damaged copy is replaced.
+//
+// Truncated content is detected only if Metadata.Bytes is set.
+//
+// Put may be called for many segments at once; calls beyond the concurrency limit wait.
+// content may be read from another goroutine, but not after Put returns.
+func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Facts, content io.Reader) (recovery.Copy, error) {
+	if meta.Form == "" {
+		meta.Form = r.defaultForm
+	}
+	m, err := newManifest(segment, meta, r.now())
+	if err == nil && r.checkLog != nil {
+		err = r.checkLog(meta.Log)
+	}
+	if err == nil {
+		opts := WriteOptions{meta.Bytes, meta.Log != "" && !r.fullSpeed}
+		err = runWithPriority(opts.LowPriority, func() (err error) {
+			m, err = r.put(ctx, m, opts, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(meta)})
+			return err
+		})
+	}
+	if err != nil {
+		return recovery.Copy{}, fmt.Errorf("store %s: archiving %s: %w", r.name, segment.ID, err)
+	}
+	return m.toCopy(r.name, true), nil
+}
+
+func (r *Repository) limiterFor(meta Facts) *rate.Limiter {
+	if meta.Log != "" {
+		return r.localLimiter
+	}
+	return r.limiter
+}
+
+func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src io.Reader) (_ Manifest, err error) {
+	release, err := r.lockSegment(ctx, m.identity())
+	if err != nil {
+		return m, err
+	}
+	defer func() { err = errors.Join(err, release()) }()
+	existing, err := r.findIntact(ctx, m.identity(), opts.LowPriority)
+	switch {
+	case err != nil:
+		return m, err
+	case existing != nil:
+		return *existing, errors.Join(compareContent(*existing, src), r.backend.RemoveStale(*existing))
+	}
+	if err := r.writeContent(ctx, &m, opts, src); err != nil {
+		return m, err
+	}
+	if err := r.writeManifest(m); err != nil {
+		return m, err
+	}
+	return m, r.backend.RemoveStale(m)
+}
+
+// writeContent waits for a write slot and passes the content to the backend.
+func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error {
+	release, err := acquireSlot(ctx, r.writeSlots)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return r.backend.Write(ctx, m, opts, src)
+}
+
+// findIntact returns the manifest of an existing, intact copy. It returns nil if the copy
+// or its manifest is missing or damaged and may be replaced. A manifest of another
+// version is an error.
+func (r *Repository) findIntact(ctx context.Context, i identity, lowPriority bool) (*Manifest, error) {
+	m, err := r.find(i)
+	if err == nil {
+		err = r.backend.Verify(ctx, m, lowPriority)
+	}
+	switch {
+	case errors.Is(err, errSchema):
+		return nil, err
+	case errors.Is(err, ErrNotFound), errors.Is(err, ErrManifest), errors.Is(err, ErrDamaged):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	if m.Damage != nil { // the damage was transient
+		m.Damage = nil
+		err = r.writeManifest(m)
+	}
+	return &m, err
+}
+
+// compareContent returns ErrConflict if src differs from the copy that m describes.
+func compareContent(m Manifest, src io.Reader) error {
+	if m.Form == SaveFile {
+		return nil
+	}
+	sum := countingHash{hash: sha256.New()}
+	if _, err := io.CopyBuffer(onlyWriter{&sum}, onlyReader{src}, make([]byte, blockSize)); err != nil {
+		return fmt.Errorf("reading the segment to compare it with the existing copy: %w", err)
+	}
+	if sum.bytes != m.Bytes || sum.digest() != m.SHA256 {
+		return fmt.Errorf("%w: %d bytes with SHA-256 %s; archived %s: %d bytes with %s",
+			ErrConflict, sum.bytes, sum.digest(), m.Made.Format(time.RFC3339), m.Bytes, m.SHA256)
+	}
+	return nil
+}
+
+// CheckSize returns ErrInvalidSegment if the content is empty, or if want is positive and
+// differs from m.Bytes.
+func (m Manifest) CheckSize(want int64) error {
+	switch {
+	case m.Bytes == 0:
+		return fmt.Errorf("%w: it is empty", ErrInvalidSegment)
+	case want > 0 && m.Bytes != want:
+		return fmt.Errorf("%w: read %d bytes, expected %d", ErrInvalidSegment, m.Bytes, want)
+	}
+	return nil
+}
+
+// Verify implements [Store]. It records damage in the manifest, and clears the record if
+// the copy verifies again.
+func (r *Repository) Verify(ctx context.Context, cp recovery.Copy) error {
+	m, err := r.manifestOf(cp)
+	if err == nil {
+		result := runWithPriority(!r.fullSpeed, func() error { return r.backend.Verify(ctx, m, !r.fullSpeed) })
+		err = r.recordVerification(ctx, m, result)
+	}
+	if err != nil {
+		return fmt.Errorf("store %s: verifying %s: %w", r.name, cp.Segment, err)
+	}
+	return nil
+}
+
+// Open implements [Store].
+func (r *Repository) Open(ctx context.Context, cp recovery.Copy) (io.ReadCloser, error) {
+	m, err := r.manifestOf(cp)
+	var content io.ReadCloser
+	if err == nil {
+		content, err = r.backend.Open(ctx, m)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("store %s: opening %s: %w", r.name, cp.Segment, err)
+	}
+	return content, nil
+}

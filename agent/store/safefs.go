@@ -1,0 +1,122 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// safeFS is the file tree of a store. It rejects anything but regular files and
+// directories: a symbolic link could redirect a copy elsewhere or feed foreign data to a
+// restore. The root itself may be reached through a link.
+type safeFS struct {
+	files fsys.FS
+	root  string
+}
+
+func newSafeFS(root string) fsys.FS { return safeFS{fsys.At(root), root} }
+
+// checkRoot rejects a root that other users can access. A missing root is fine: MkdirAll
+// creates it with mode 0700.
+func (s safeFS) checkRoot() error {
+	info, err := os.Stat(s.root)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case !info.IsDir():
+		return fmt.Errorf("%s: %w", s.root, ErrIrregularFile)
+	case runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0:
+		return fmt.Errorf("%s has mode %04o, change it to 0700: %w", s.root, info.Mode().Perm(), ErrInsecureMode)
+	}
+	return nil
+}
+
+// checkPath checks the root and every existing element of name.
+func (s safeFS) checkPath(name string) error {
+	if err := s.checkRoot(); err != nil {
+		return err
+	}
+	local, err := filepath.Localize(name)
+	if err != nil {
+		return &fs.PathError{Op: "name", Path: name, Err: err}
+	}
+	path := s.root
+	for elem := range strings.SplitSeq(local, string(filepath.Separator)) {
+		path = filepath.Join(path, elem)
+		info, err := os.Lstat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if !info.IsDir() && !info.Mode().IsRegular() {
+			return fmt.Errorf("%s: %w", path, ErrIrregularFile)
+		}
+	}
+	return nil
+}
+
+func (s safeFS) Create(name string) (fsys.File, error) {
+	if err := s.checkPath(name); err != nil {
+		return nil, err
+	}
+	return s.files.Create(name)
+}
+
+func (s safeFS) Open(name string) (fsys.File, error) {
+	if err := s.checkPath(name); err != nil {
+		return nil, err
+	}
+	return s.files.Open(name)
+}
+
+func (s safeFS) OpenWrite(name string) (fsys.File, error) {
+	if err := s.checkPath(name); err != nil {
+		return nil, err
+	}
+	return s.files.OpenWrite(name)
+}
+
+func (s safeFS) Rename(from, to string) error {
+	if err := errors.Join(s.checkPath(from), s.checkPath(to)); err != nil {
+		return err
+	}
+	return s.files.Rename(from, to)
+}
+
+func (s safeFS) Remove(name string) error {
+	if err := s.checkPath(name); err != nil {
+		return err
+	}
+	return s.files.Remove(name)
+}
+
+func (s safeFS) List(dir string) ([]string, error) {
+	if err := s.checkPath(dir); err != nil {
+		return nil, err
+	}
+	return s.files.List(dir)
+}
+
+func (s safeFS) MkdirAll(dir string) error {
+	if err := s.checkPath(dir); err != nil {
+		return err
+	}
+	return s.files.MkdirAll(dir)
+}
+
+func (s safeFS) SyncDir(dir string) error {
+	if err := s.checkPath(dir); err != nil {
+		return err
+	}
+	return s.files.SyncDir(dir)
+}
