@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// example is the transcript of the README.
+// example is the transcript used in the README.
 const example = "../../examples/qm1.mqt"
 
-// The transcript of the folder examples, under the promises of the three bundled
-// policies: it has to show what its comments and the README say.
+// Under each of the three bundled policies, the example must give the results that its
+// comments and the README describe.
 func TestExample(t *testing.T) {
 	script, err := transcript.Open(example)
 	if err != nil {
@@ -23,17 +24,17 @@ func TestExample(t *testing.T) {
 		{"992-002 archive+delete, 003-008 keep", "foreign-files file-system-filling"},
 		{"992-005 hold, 006-008 keep", "foreign-files report-only file-system-filling"},
 	} {
-		plan := planOn(t, script, bundled[i], nil)
-		if got := verdicts(plan); got != want.verdicts {
-			t.Errorf("%s\n got %s\nwant %s", bundled[i].Promise.Strategy, got, want.verdicts)
+		plan := planTranscript(t, script, plantest.Bundled[i], nil)
+		if got := plantest.Verdicts(plan); got != want.verdicts {
+			t.Errorf("%s\n got %s\nwant %s", plantest.Bundled[i].Promise.Strategy, got, want.verdicts)
 		}
-		if got := codes(plan); !sameWords(got, want.codes) {
-			t.Errorf("%s: findings %s, want %s", bundled[i].Promise.Strategy, got, want.codes)
+		if got := plantest.Codes(plan); !sameWords(got, want.codes) {
+			t.Errorf("%s: findings %s, want %s", plantest.Bundled[i].Promise.Strategy, got, want.codes)
 		}
 	}
 }
 
-// sameWords compares lists without regard to order.
+// sameWords reports whether two space-separated lists are equal, ignoring order.
 func sameWords(a, b string) bool {
 	for _, word := range strings.Fields(a) {
 		if !strings.Contains(" "+b+" ", " "+word+" ") {
@@ -43,42 +44,43 @@ func sameWords(a, b string) bool {
 	return len(strings.Fields(a)) == len(strings.Fields(b))
 }
 
-// What the example proposes to try shows something, under conservative.
-func TestExampleChanged(t *testing.T) {
+// The edits that the example suggests must have the described effect under the
+// conservative policy.
+func TestExampleVariations(t *testing.T) {
 	text, err := os.ReadFile(example)
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole := string(text)
-	_, second, _ := strings.Cut(whole, "amqhlctl.lfh")
+	original := string(text)
+	_, second, _ := strings.Cut(original, "amqhlctl.lfh")
 	for name, test := range map[string]struct{ text, verdicts, code string }{
-		"the media point moves":  {strings.ReplaceAll(whole, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
-		"an extent is missing":   {cutLine(whole, "S9999998.LOG 16785408"), "992-996 hold, 997 keep, 998 lost, 999-008 keep", "receiver-lost"},
-		"the manager removes":    {strings.ReplaceAll(whole, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
-		"another kind of log":    {strings.ReplaceAll(whole, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
-		"nobody shows qm.ini":    {between(whole, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
-		"the restart point goes": {strings.Replace(whole, second, strings.Replace(second, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 hold, 997-008 keep", "mark-went-back"},
+		"the media point moves":             {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
+		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 hold, 997 keep, 998 lost, 999-008 keep", "receiver-lost"},
+		"archive log management":            {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
+		"conflicting log types":             {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
+		"qm.ini missing":                    {removeBetween(original, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
+		"restart recovery point moves back": {strings.Replace(original, second, strings.Replace(second, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 hold, 997-008 keep", "mark-went-back"},
 	} {
 		script, err := transcript.Parse(name, strings.NewReader(test.text), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		plan := planOn(t, script, bundled[0], nil)
-		if got := verdicts(plan); got != test.verdicts || !strings.Contains(codes(plan), test.code) {
-			t.Errorf("%s: %s (%s), want %s (%s)", name, got, codes(plan), test.verdicts, test.code)
+		plan := planTranscript(t, script, plantest.Bundled[0], nil)
+		if got := plantest.Verdicts(plan); got != test.verdicts || !strings.Contains(plantest.Codes(plan), test.code) {
+			t.Errorf("%s: %s (%s), want %s (%s)", name, got, plantest.Codes(plan), test.verdicts, test.code)
 		}
 	}
 }
 
-// cutLine takes out the line that begins in some way.
-func cutLine(text, begins string) string {
-	before, rest, _ := strings.Cut(text, "\n"+begins)
+// removeLine removes the first line that starts with prefix.
+func removeLine(text, prefix string) string {
+	before, rest, _ := strings.Cut(text, "\n"+prefix)
 	_, after, _ := strings.Cut(rest, "\n")
 	return before + "\n" + after
 }
 
-// between takes out what lies between two texts, and the first of them.
-func between(text, first, last string) string {
+// removeBetween removes the text from first up to, but not including, last.
+func removeBetween(text, first, last string) string {
 	before, rest, _ := strings.Cut(text, first)
 	_, after, _ := strings.Cut(rest, last)
 	return before + last + after

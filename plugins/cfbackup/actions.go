@@ -9,44 +9,43 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// archiveWithin is how long the copying of an active log may take.
-const archiveWithin = 30 * time.Minute
+// archiveTimeout is the time allowed for offloading an active log.
+const archiveTimeout = 30 * time.Minute
 
-// actions orders the backups, and behind them the archiving of the logs where the
-// run makes a recovery set. The host carries commands out one after the other, in
-// the order of the plan, and confirms each before the next, so that one image is
-// written at a time; in a job they begin some minutes apart. No backup waits for another one to be done: one that fails
-// keeps no other back (case 38).
-func (v view) actions(c choice) []plugins.Action {
-	var steps []plugins.Action
+// actions returns the backups followed, for a recovery set, by ARCHIVE LOG on each
+// member. The agent runs and confirms commands one at a time, so only one image is
+// written at once; in a generated job they start a few minutes apart. Backups do not
+// depend on each other, so a failed one does not block the rest.
+func (pl planner) actions(sched schedule) []plugins.Action {
+	var actions []plugins.Action
 	var ids []string
-	for _, p := range c.structures {
-		if p.course != backUp {
+	for _, p := range sched.structures {
+		if p.disposition != backUp {
 			continue
 		}
-		step := v.backupStep(len(steps)+1, p)
-		steps = append(steps, step)
-		ids = append(ids, step.ID)
+		action := pl.backupAction(len(actions)+1, p)
+		actions = append(actions, action)
+		ids = append(ids, action.ID)
 	}
-	if !v.request.Config.Bool("recovery_set") || !v.complete(c) {
-		return steps
+	if !pl.request.Config.Bool("recovery_set") || !pl.backsUpAll(sched) {
+		return actions
 	}
-	for i, m := range v.archivable() {
-		steps = append(steps, v.archiveStep(i+1, m, ids))
+	for i, m := range pl.archivableMembers() {
+		actions = append(actions, pl.archiveAction(i+1, m, ids))
 	}
-	return steps
+	return actions
 }
 
-// backupStep makes the action that backs a structure up. CMDSCOPE is always said:
-// without it whichever member got the command would write the image (trap 5).
-func (v view) backupStep(n int, p planned) plugins.Action {
+// backupAction returns a BACKUP CFSTRUCT command. It always sets CMDSCOPE; otherwise
+// whichever member received the command would write the image.
+func (pl planner) backupAction(n int, p structurePlan) plugins.Action {
 	s := p.structure
-	was := v.before()
-	was.failed = lastFailure(v.group, s.Name, p.member)
+	base := pl.newBaseline()
+	base.lastFailure = lastFailureTime(pl.group, s.Name, p.member)
 	if s.Backup.Taken() {
-		was.backup = s.Backup
+		base.backup = s.Backup
 	}
-	exclint := v.request.Config.Duration("exclint")
+	exclint := pl.request.Config.Duration("exclint")
 	return plugins.Action{
 		ID:           fmt.Sprintf("backup-%d", n),
 		QueueManager: p.member,
@@ -56,20 +55,19 @@ func (v view) backupStep(n int, p planned) plugins.Action {
 			Text: fmt.Sprintf("BACKUP CFSTRUCT(%s) CMDSCOPE(%s) EXCLINT(%d)", s.Name, p.member, int64(exclint/time.Second)),
 		},
 		Object: s.Name,
-		Items:  was.items(),
-		Within: v.request.Config.Duration("backup_within"),
-		Reason: fmt.Sprintf("%s; it writes about %s to the log of %s", p.why, p.image, p.member),
+		Items:  base.items(),
+		Within: pl.request.Config.Duration("backup_within"),
+		Reason: fmt.Sprintf("%s; writes about %s to the log of %s", p.reason, p.image, p.member),
 	}
 }
 
-// archiveStep makes the action that has a member archive its log once all backups
-// are done: the image on a member that does nothing else would stay in its active
-// log (trap 8).
-func (v view) archiveStep(n int, m zos.Member, after []string) plugins.Action {
-	was := v.before()
+// archiveAction returns an ARCHIVE LOG command that runs after all backups. Without it,
+// an image on an otherwise idle member would stay in the active log.
+func (pl planner) archiveAction(n int, m zos.Member, after []string) plugins.Action {
+	base := pl.newBaseline()
 	for _, c := range m.Log.Copies {
 		if c.DataSet != "" {
-			was.logs = append(was.logs, c.DataSet)
+			base.logs = append(base.logs, c.DataSet)
 		}
 	}
 	return plugins.Action{
@@ -78,16 +76,16 @@ func (v view) archiveStep(n int, m zos.Member, after []string) plugins.Action {
 		Kind:         plugins.KindCommand,
 		Command:      plugins.Command{Language: mq.MQSC, QueueManager: m.Name, Text: fmt.Sprintf("ARCHIVE LOG CMDSCOPE(%s)", m.Name)},
 		Object:       "log of " + m.Name,
-		Items:        was.items(),
+		Items:        base.items(),
 		After:        after,
-		Within:       archiveWithin,
-		Reason:       "the recovery set ends where the logs of all members were archived, after the last backup",
+		Within:       archiveTimeout,
+		Reason:       "completes the recovery set by archiving every member's log after the last backup",
 	}
 }
 
-func (v view) before() before {
-	b := before{group: v.group.Name, zone: v.request.Target.Zone}
-	for _, m := range v.group.Members {
+func (pl planner) newBaseline() baseline {
+	b := baseline{group: pl.group.Name, zone: pl.request.Target.Zone}
+	for _, m := range pl.group.Members {
 		b.members = append(b.members, m.Name)
 	}
 	return b

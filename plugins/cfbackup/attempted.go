@@ -8,13 +8,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// attempted looks for a RECOVER that failed since the last backup and none that
-// worked since. All that it reads may seem to be there, and something was in its
-// way: where a queue manager was not added to the group again (CSQ5PQSG ended with
-// CSQU527E), its log and BSDS can't be read (CSQJ077E, APAR PH63327). Whether that
-// was mended nobody can see, so it leaves the answer not known.
-func (j *judge) attempted(d *doubts, s zos.Structure) {
-	failures := sinceLastSuccess(j.group, s, "CSQE158", "CSQE112")
+// checkFailedRecover looks for a RECOVER that failed since the last successful backup or
+// recovery. It can fail although all logs appear to be present: if a queue manager was
+// not re-added to the group (CSQ5PQSG ended with CSQU527E), its log and BSDS cannot be
+// read (CSQJ077E, APAR PH63327). A repair cannot be observed, so the answer is unknown.
+func (rc *readinessChecker) checkFailedRecover(problems *problemList, s zos.Structure) {
+	failures := sinceLastSuccess(rc.group, s, "CSQE158", "CSQE112")
 	if len(failures) == 0 {
 		return
 	}
@@ -23,14 +22,14 @@ func (j *judge) attempted(d *doubts, s zos.Structure) {
 	if code := failed.Values["REASON"]; code != "" {
 		reason = ", reason " + code
 	}
-	d.say(notKnown, "RECOVER of it failed on %s %s (%s%s)%s; whether what was in its way is gone is not known", failed.Member, failed.When(), failed.ID, reason, j.unread(failed))
+	problems.add(notKnown, "RECOVER failed on %s %s (%s%s)%s; it is unknown whether the cause has been fixed", failed.Member, failed.When(), failed.ID, reason, rc.logReadError(failed))
 }
 
-// unread tells whose log a RECOVER that failed could not read, as far as a message
-// of the same member says so shortly before.
-func (j *judge) unread(failed zos.Event) string {
+// logReadError describes the CSQJ077E that the same member logged in the minute before a
+// failed RECOVER, or returns "".
+func (rc *readinessChecker) logReadError(failed zos.Event) string {
 	var last zos.Event
-	for _, e := range j.group.EventsOf("CSQJ077") {
+	for _, e := range rc.group.EventsOf("CSQJ077") {
 		since := failed.At.Sub(e.At.Time)
 		if e.Member == failed.Member && !e.At.IsZero() && since >= 0 && since <= time.Minute && (last.ID == "" || !e.At.Before(last.At.Time)) {
 			last = e
@@ -39,7 +38,8 @@ func (j *judge) unread(failed zos.Event) string {
 	if last.ID == "" {
 		return ""
 	}
-	return fmt.Sprintf(": %s %s; see that each queue manager was added to the group (CSQ5PQSG ADD QMGR without CSQU527E, APAR PH63327), and to SHAREOPTIONS(2 3) and READ authority", last.ID, last.Text)
+	return fmt.Sprintf(": %s %s; check that each queue manager was added to the group (CSQ5PQSG ADD QMGR "+
+		"without CSQU527E, APAR PH63327), and check SHAREOPTIONS(2 3) and READ authority", last.ID, last.Text)
 }
 
 // sinceLastSuccess returns the messages with the given IDs, oldest first, that no

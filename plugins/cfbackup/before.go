@@ -10,29 +10,28 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// before is what was the case when an action was planned. It travels in the items
-// of the action: of a run that died nothing else is left. There is no time of the
-// plan in it, so that an action whose outcome is not known is known again in a
-// later plan, as long as nothing has changed: it is not sent again blindly.
-type before struct {
+// baseline records the group's state at the time an action was planned. It is stored in
+// the action's Items, because nothing else survives a crashed run. It omits the planning
+// time so that, while nothing changes, a later plan produces the same action and the
+// agent does not resend one whose outcome is unknown.
+type baseline struct {
 	group   string
 	members []string
 	zone    string
 
-	backup zos.Backup // the last one then; its QueueManager empty: there was none
-	failed string     // stamp of the last message then that a backup of it failed
+	backup      zos.Backup // the last backup; QueueManager is empty if there was none
+	lastFailure string     // time of the last backup failure message
 
-	logs []string // ARCHIVE LOG: the data sets that were written
+	logs []string // for ARCHIVE LOG: the current active log data sets
 }
 
-// The words that the items begin with. A backup is told by the member that took
-// it and both ends of its image, never by its time (trap 2). The time only helps to
-// see that a backup of another member is an older one.
+// Keys of the action's items. A backup is identified by its member and RBA range, not by
+// its time. The time only orders backups taken by different members.
 const (
 	itemGroup   = "group"
 	itemMembers = "members"
 	itemZone    = "zone"
-	itemTaker   = "qmname"
+	itemMember  = "qmname"
 	itemStart   = "bkupsrba"
 	itemEnd     = "bkuperba"
 	itemEnded   = "ended"
@@ -40,56 +39,54 @@ const (
 	itemLogs    = "writing"
 )
 
-// items writes it, a word and its value each.
-func (b before) items() []string {
-	return recoverypoint.Items(itemGroup, b.group, itemMembers, strings.Join(b.members, ","), itemZone, b.zone,
-		itemTaker, b.backup.QueueManager, itemStart, b.backup.Start.String(), itemEnd, b.backup.End.String(),
-		itemEnded, stamped(b.backup.EndedAt), itemFailed, b.failed, itemLogs, strings.Join(b.logs, ","))
+func (b baseline) items() []string {
+	return recoverypoint.EncodeItems(itemGroup, b.group, itemMembers, strings.Join(b.members, ","), itemZone, b.zone,
+		itemMember, b.backup.QueueManager, itemStart, b.backup.Start.String(), itemEnd, b.backup.End.String(),
+		itemEnded, formatStamp(b.backup.EndedAt), itemFailed, b.lastFailure, itemLogs, strings.Join(b.logs, ","))
 }
 
-// readBefore reads what items has written.
-func readBefore(items []string) (before, error) {
-	values := recoverypoint.ReadItems(items)
-	b := before{group: values[itemGroup], zone: values[itemZone], failed: values[itemFailed]}
+// parseBaseline is the inverse of [baseline.items].
+func parseBaseline(items []string) (baseline, error) {
+	values := recoverypoint.DecodeItems(items)
+	b := baseline{group: values[itemGroup], zone: values[itemZone], lastFailure: values[itemFailed]}
 	if b.group == "" {
-		return before{}, fmt.Errorf("the action does not say of which group it is")
+		return baseline{}, fmt.Errorf("the action does not name a queue-sharing group")
 	}
-	b.members, b.logs = listed(values[itemMembers]), listed(values[itemLogs])
-	if b.backup.QueueManager = values[itemTaker]; b.backup.QueueManager == "" {
+	b.members, b.logs = splitList(values[itemMembers]), splitList(values[itemLogs])
+	if b.backup.QueueManager = values[itemMember]; b.backup.QueueManager == "" {
 		return b, nil
 	}
 	b.backup.Known = true
 	var err error
 	if b.backup.Start, err = bsds.ParseRBA(values[itemStart]); err != nil {
-		return before{}, fmt.Errorf("reading where the last backup was when it was planned: %w", err)
+		return baseline{}, fmt.Errorf("parsing the backup start RBA recorded in the action: %w", err)
 	}
 	if b.backup.End, err = bsds.ParseRBA(values[itemEnd]); err != nil {
-		return before{}, fmt.Errorf("reading where the last backup was when it was planned: %w", err)
+		return baseline{}, fmt.Errorf("parsing the backup end RBA recorded in the action: %w", err)
 	}
-	if values[itemEnded] == "" { // it was not told
+	if values[itemEnded] == "" { // the end time was unknown
 		return b, nil
 	}
 	if b.backup.EndedAt, err = mq.ParseStamp(values[itemEnded]); err != nil {
-		return before{}, fmt.Errorf("reading when the last backup ended when it was planned: %w", err)
+		return baseline{}, fmt.Errorf("parsing the backup time recorded in the action: %w", err)
 	}
 	return b, nil
 }
 
-func listed(text string) []string {
+func splitList(text string) []string {
 	if text == "" {
 		return nil
 	}
 	return strings.Split(text, ",")
 }
 
-// target gives the group to be looked at again.
-func (b before) target() mq.Target {
+func (b baseline) target() mq.Target {
 	return mq.Target{Name: b.group, Platform: mq.ZOS, Group: true, Members: b.members, Zone: b.zone}
 }
 
-// failures gives the messages of a member that say that a backup of a structure
-// failed, or did not begin since it was in use, in their order.
-func failures(g *zos.Group, structure, member string) []zos.Event {
+// failureMessages returns a member's messages, in order, that a backup of a structure
+// failed or was refused because the structure was in use.
+func failureMessages(g *zos.Group, structure, member string) []zos.Event {
 	var found []zos.Event
 	for _, e := range g.EventsOf("CSQE106", "CSQE101") {
 		if e.Structure == structure && e.Member == member && !e.At.IsZero() {
@@ -99,24 +96,24 @@ func failures(g *zos.Group, structure, member string) []zos.Event {
 	return found
 }
 
-// lastFailure gives the stamp of the newest of them.
-func lastFailure(g *zos.Group, structure, member string) string {
+// lastFailureTime returns the formatted time of the newest failure message, or "".
+func lastFailureTime(g *zos.Group, structure, member string) string {
 	newest := mq.Stamp{}
-	for _, e := range failures(g, structure, member) {
+	for _, e := range failureMessages(g, structure, member) {
 		if e.At.After(newest.Time) {
 			newest = e.At
 		}
 	}
-	return stamped(newest)
+	return formatStamp(newest)
 }
 
-// stamped writes a stamp as it travels; nothing for one that is not known.
-func stamped(s mq.Stamp) string {
+// formatStamp formats a timestamp for an action item, or returns "" if it is zero.
+func formatStamp(s mq.Stamp) string {
 	if s.IsZero() {
 		return ""
 	}
-	return s.Format(stampForm)
+	return s.Format(stampLayout)
 }
 
-// stampForm is how a stamp travels: as it can be compared, with all that it has.
-const stampForm = "2006-01-02T15:04:05.000"
+// stampLayout keeps full precision and sorts chronologically as a string.
+const stampLayout = "2006-01-02T15:04:05.000"

@@ -1,15 +1,14 @@
-// Package cfbackup looks after the backups of coupling facility structures of a
-// queue-sharing group. It only plans: core/observe/zos learns the facts, and this
-// package says from them
+// Package cfbackup implements the plugin that backs up the coupling facility structures
+// of a queue-sharing group. From the data that core/observe/zos collects, it determines
 //
-//   - whether RECOVER CFSTRUCT would work right now, and why not (readiness.go):
-//     that is what a backup is for;
-//   - which structures are backed up next, on which member, and whether its log
-//     has room for the images (choice.go, place.go, size.go);
-//   - what became of a backup (confirm.go): that BACKUP CFSTRUCT was accepted
-//     (CSQ9022I) says nothing of it.
+//   - whether RECOVER CFSTRUCT would succeed now, and if not, why (readiness.go);
+//   - which structures to back up, on which member, and whether that member's active logs
+//     have space for the images (schedule.go, member.go, size.go);
+//   - whether a backup has completed (confirm.go), which the command's acceptance
+//     (CSQ9022I) does not show.
 //
-// RECOVER CFSTRUCT itself is never planned. What it would read and cost is told.
+// The plugin never plans RECOVER CFSTRUCT. It only reports the logs and time that a
+// recovery would need.
 package cfbackup
 
 import (
@@ -21,10 +20,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Name is the plugin as tasks name it.
+// Name is the plugin's name in policies.
 const Name = "cfbackup"
 
-// Plugin is the cfbackup plugin. The zero value is ready.
+// Plugin is the cfbackup plugin. The zero value is ready to use.
 type Plugin struct{ Version string }
 
 var (
@@ -33,48 +32,49 @@ var (
 	_ plugins.Confirmer = Plugin{}
 )
 
-// Describe says what the plugin needs and what it may plan.
+// Describe implements [plugins.Plugin].
 func (p Plugin) Describe() plugins.Description {
 	return plugins.Description{
 		Name:      Name,
 		Version:   p.Version,
-		Doc:       "Says whether the structures of a queue-sharing group could be recovered now, and backs them up.",
+		Doc:       "Backs up the structures of a queue-sharing group and checks whether they could be recovered now.",
 		Platforms: []mq.Platform{mq.ZOS},
 		Languages: []mq.Language{mq.MQSC, mq.Job, mq.IDCAMS, mq.DB2, mq.Syslog, mq.Note},
 		Actions:   []plugins.Kind{plugins.KindCommand},
-		Schema:    settings(),
+		Schema:    configSchema(),
 	}
 }
 
-// wanted are the facts that a plan is made from.
-const wanted = zos.Structures | zos.Backups | zos.Connections | zos.DataSets | zos.Logs | zos.Archives | zos.Usage |
+// requiredData selects what Plan reads from the group.
+const requiredData = zos.Structures | zos.Backups | zos.Connections | zos.DataSets | zos.Logs | zos.Archives | zos.Usage |
 	zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Messages | zos.Notes | zos.Applications | zos.FailureFacts
 
-// Plan reads the group, says of each structure whether it could be recovered now,
-// and orders the backups. A single queue manager has no structures.
+// Plan reads the group, checks whether each structure could be recovered now, and plans
+// the backups. The plan for a stand-alone queue manager is empty, because it has no
+// structures.
 func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	if !request.Target.Group {
 		return plugins.Plan{Decision: recovery.Decision{Promise: request.Promise}}, ctx.Err()
 	}
 	host.Progress(0, 0, "reading the group "+request.Target.Name)
 	target := request.Target
-	target.Backup = takerOf(request) // who it is asks for its applications
-	group, err := zos.Read(ctx, host, target, wanted)
+	target.Backup = backupMember(request) // so that its connected applications are queried
+	group, err := zos.Read(ctx, host, target, requiredData)
 	if err != nil {
 		return plugins.Plan{}, err
 	}
 	host.Log().Debug("group read", "members", len(group.Members), "structures", len(group.Structures), "open", len(group.Open))
-	v := newView(&group, request)
-	choice := v.choose()
+	pl := newPlanner(&group, request)
+	sched := pl.buildSchedule()
 	plan := plugins.Plan{
 		Decision: recovery.Decision{Promise: request.Promise},
-		Objects:  v.objects(choice),
-		Actions:  v.actions(choice),
-		Pictures: v.pictures(),
+		Objects:  pl.objects(sched),
+		Actions:  pl.actions(sched),
+		Pictures: pl.charts(),
 	}
 	plan.Findings = append(plan.Findings, group.Open...)
 	plan.Findings = append(plan.Findings, group.Failures()...)
-	plan.Findings = append(plan.Findings, v.findings(choice)...)
+	plan.Findings = append(plan.Findings, pl.findings(sched)...)
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
 }

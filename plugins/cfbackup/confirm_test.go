@@ -6,38 +6,39 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// firstOf gives the first action of a plan whose command begins in some way.
-func firstOf(t *testing.T, plan plugins.Plan, begins string) plugins.Action {
+// findAction returns the first action whose command starts with prefix.
+func findAction(t *testing.T, plan plugins.Plan, prefix string) plugins.Action {
 	t.Helper()
 	for _, a := range plan.Actions {
-		if strings.HasPrefix(a.Command.Text, begins) {
+		if strings.HasPrefix(a.Command.Text, prefix) {
 			return a
 		}
 	}
-	t.Fatalf("no %s in %s", begins, steps(plan))
+	t.Fatalf("no %s in %s", prefix, formatCommands(plan))
 	return plugins.Action{}
 }
 
 const (
-	backupRow = "QMNAME(QMBK)\nBKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)\nBKUPSIZE(0)\nBKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)"
-	syslogEnd = ">>> HISTORY QSG1"
-	inSummary = "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
+	backupRow  = "QMNAME(QMBK)\nBKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)\nBKUPSIZE(0)\nBKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)"
+	syslogEnd  = ">>> HISTORY QSG1"
+	summaryRow = "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
 )
 
-// elsewhere is a backup at another place.
-func elsewhere(row string) string { return strings.ReplaceAll(row, "0000001C03", "0000001C05") }
+// shiftRBAs moves a backup to other RBAs.
+func shiftRBAs(row string) string { return strings.ReplaceAll(row, "0000001C03", "0000001C05") }
 
-// message is a line of the log of QMBK.
-func message(at, text string) string {
+// syslogLine returns a SYSLOG line followed by syslogEnd, which it replaces.
+func syslogLine(at, text string) string {
 	return fmt.Sprintf("N 4000000 SYSA     2026148 %s.00 STC00123 00000090  %s\n%s", at, text, syslogEnd)
 }
 
-// What became of a backup is told by QMNAME, BKUPSRBA and BKUPERBA, with the
-// messages for why it failed: never by CSQ9022I, never by BKUPTIME (traps 1 to 4).
+// A backup is confirmed by QMNAME, BKUPSRBA and BKUPERBA, never by CSQ9022I or BKUPTIME.
+// Failures come from console messages.
 func TestConfirmBackup(t *testing.T) {
-	action := firstOf(t, planOn(t, exampleText(t), dedicated(nil)), "BACKUP CFSTRUCT(APPSTR1)")
+	action := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
 	moved := strings.NewReplacer("01.57.00", "02.00.40", "BKUPSRBA(0000001C03551EAC)", "BKUPSRBA(0000001C03900000)", "BKUPERBA(0000001C035A8504)", "BKUPERBA(0000001C03990000)").Replace(backupRow)
 	failed := "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50D00"
 	inUse := "CSQE101I !QMBK CSQERCFT Unable to backup or recover structure APPSTR1, structure in use"
@@ -46,54 +47,53 @@ func TestConfirmBackup(t *testing.T) {
 		state    plugins.State
 		evidence string
 	}{
-		"nothing has moved":            {nil, plugins.Pending, "still the one before"},
-		"it was accepted only":         {[]string{syslogEnd, message("02:00:10", "CSQ9022I !QMBK CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION")}, plugins.Pending, ""},
-		"another time and no other":    {[]string{"BKUPTIME(01.57.00)", "BKUPTIME(02.00.40)"}, plugins.Pending, ""},
-		"it moved":                     {[]string{backupRow, moved}, plugins.Done, "QMBK 0000001C03900000 to 0000001C03990000"},
-		"it moved in the same second":  {[]string{backupRow, strings.Replace(moved, "02.00.40", "01.57.00", 1)}, plugins.Done, ""},
-		"another member took it":       {[]string{backupRow, strings.Replace(moved, "QMBK", "QMA1", 1)}, plugins.Done, "QMA1 took it, and not QMBK"},
-		"back to another member's":     {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", "00.57.00").Replace(backupRow)}, plugins.Unknown, "went back"},
-		"of another, at no time":       {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", " ").Replace(elsewhere(backupRow))}, plugins.Unknown, "went back, or may have"},
-		"it went back":                 {[]string{backupRow, strings.NewReplacer("1C03551EAC", "1C03451EAC", "1C035A8504", "1C034A8504").Replace(backupRow)}, plugins.Unknown, "went back"},
-		"it runs":                      {[]string{inSummary, strings.Replace(inSummary, "ACTIVE", "INBACKUP", 1), syslogEnd, message("02:00:10", "CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=0000001C03900000")}, plugins.Pending, "QMBK is backing it up since 2026-05-28 02:00:10"},
-		"it failed":                    {[]string{syslogEnd, message("02:00:10", failed)}, plugins.Failed, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"},
-		"another structure failed":     {[]string{syslogEnd, message("02:00:10", strings.Replace(failed, "APPSTR1", "CSQSYSAPPL", 1))}, plugins.Pending, ""},
-		"it failed, of a reason":       {[]string{syslogEnd, message("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, plugins.Failed, "00C5FFFF is to be looked up"},
-		"in use, and it is no more":    {[]string{syslogEnd, message("02:00:10", inUse)}, plugins.Retry, "not in use any more"},
-		"in use still":                 {[]string{syslogEnd, message("02:00:10", inUse), inSummary, strings.Replace(inSummary, "ACTIVE", "INRECOVER", 1)}, plugins.Failed, "INRECOVER"},
-		"the member died":              {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, plugins.Failed, "00C510AB"},
-		"nobody tells the backups":     {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, plugins.Unknown, "does not tell"},
-		"moved in spite of a message":  {[]string{backupRow, moved, syslogEnd, message("02:00:10", failed)}, plugins.Done, ""},
-		"addresses of another width":   {[]string{"BKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)", "BKUPSRBA(001C03551EAC)\nBKUPERBA(001C035A8504)"}, plugins.Pending, ""},
-		"the message has a short form": {[]string{syslogEnd, message("02:00:10", strings.ToUpper(failed))}, plugins.Failed, "00C50D00"},
+		"unchanged":                            {nil, plugins.Pending, "is unchanged"},
+		"only accepted":                        {[]string{syslogEnd, syslogLine("02:00:10", "CSQ9022I !QMBK CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION")}, plugins.Pending, ""},
+		"only the time changed":                {[]string{"BKUPTIME(01.57.00)", "BKUPTIME(02.00.40)"}, plugins.Pending, ""},
+		"new backup":                           {[]string{backupRow, moved}, plugins.Done, "QMBK 0000001C03900000 to 0000001C03990000"},
+		"new backup in the same second":        {[]string{backupRow, strings.Replace(moved, "02.00.40", "01.57.00", 1)}, plugins.Done, ""},
+		"another member took it":               {[]string{backupRow, strings.Replace(moved, "QMBK", "QMA1", 1)}, plugins.Done, "taken by QMA1 instead of QMBK"},
+		"older backup by another member":       {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", "00.57.00").Replace(backupRow)}, plugins.Unknown, "reverted to an older one"},
+		"another member, no time":              {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", " ").Replace(shiftRBAs(backupRow))}, plugins.Unknown, "may have reverted"},
+		"older backup":                         {[]string{backupRow, strings.NewReplacer("1C03551EAC", "1C03451EAC", "1C035A8504", "1C034A8504").Replace(backupRow)}, plugins.Unknown, "reverted to an older one"},
+		"running":                              {[]string{summaryRow, strings.Replace(summaryRow, "ACTIVE", "INBACKUP", 1), syslogEnd, syslogLine("02:00:10", "CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=0000001C03900000")}, plugins.Pending, "QMBK has been backing it up since 2026-05-28 02:00:10"},
+		"failed":                               {[]string{syslogEnd, syslogLine("02:00:10", failed)}, plugins.Failed, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"},
+		"another structure failed":             {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "APPSTR1", "CSQSYSAPPL", 1))}, plugins.Pending, ""},
+		"unknown reason code":                  {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, plugins.Failed, "00C5FFFF; see the IBM MQ documentation"},
+		"was in use":                           {[]string{syslogEnd, syslogLine("02:00:10", inUse)}, plugins.Retry, "no longer in use"},
+		"still in use":                         {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, plugins.Failed, "INRECOVER"},
+		"the member died":                      {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, plugins.Failed, "00C510AB"},
+		"no response":                          {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, plugins.Unknown, "did not report"},
+		"new backup despite a failure message": {[]string{backupRow, moved, syslogEnd, syslogLine("02:00:10", failed)}, plugins.Done, ""},
+		"different RBA width":                  {[]string{"BKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)", "BKUPSRBA(001C03551EAC)\nBKUPERBA(001C035A8504)"}, plugins.Pending, ""},
+		"upper-case message":                   {[]string{syslogEnd, syslogLine("02:00:10", strings.ToUpper(failed))}, plugins.Failed, "00C50D00"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			script := parse(t, exampleText(t, test.changes...))
-			got, err := Plugin{}.Confirm(t.Context(), action, played{script.Player()})
+			script := plantest.Parse(t, exampleText(t, test.changes...))
+			got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(script.Player()))
 			if err != nil || got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || got.Action != action.ID {
 				t.Errorf("%+v, %v", got, err)
 			}
 			if got.State == plugins.Pending && got.After <= 0 {
-				t.Error("it does not say when to ask again")
+				t.Error("pending result has no poll interval")
 			}
 		})
 	}
 }
 
-// A message that was there when it was planned is not of this backup. It travels
-// in the items, so that an unknown outcome is not sent again before anything has
-// changed, and may be once it has.
-func TestOldFailureIsNoNewOne(t *testing.T) {
-	old := message("01:59:00", "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50006")
+// A failure message from before planning does not fail the action. It is recorded in the
+// items, so an action with unknown outcome is resent only after something has changed.
+func TestConfirmIgnoresOldFailure(t *testing.T) {
+	old := syslogLine("01:59:00", "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50006")
 	before := exampleText(t, syslogEnd, old)
-	action := firstOf(t, planOn(t, before, dedicated(nil)), "BACKUP CFSTRUCT(APPSTR1)")
-	got, err := Plugin{}.Confirm(t.Context(), action, played{parse(t, before).Player()})
+	action := findAction(t, planText(t, before, withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
+	got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, before).Player()))
 	if err != nil || got.State != plugins.Pending {
 		t.Errorf("%+v, %v", got, err)
 	}
-	first := firstOf(t, planOn(t, exampleText(t), dedicated(nil)), "BACKUP CFSTRUCT(APPSTR1)")
-	again := firstOf(t, planOn(t, exampleText(t, "CLOCK 2026-05-28T02:00:00", "CLOCK 2026-05-28T02:20:00"), dedicated(nil)), "BACKUP CFSTRUCT(APPSTR1)")
+	first := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
+	again := findAction(t, planText(t, exampleText(t, "CLOCK 2026-05-28T02:00:00", "CLOCK 2026-05-28T02:20:00"), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
 	if fmt.Sprint(first.Items) != fmt.Sprint(again.Items) {
 		t.Errorf("%v\n%v", first.Items, again.Items)
 	}
@@ -102,10 +102,10 @@ func TestOldFailureIsNoNewOne(t *testing.T) {
 	}
 }
 
-// ARCHIVE LOG is done when the log was switched and what was full is archived.
+// ARCHIVE LOG is done when the log has switched and all full data sets are offloaded.
 func TestConfirmArchiveLog(t *testing.T) {
-	plan := planOn(t, exampleText(t), dedicated(map[string]any{"recovery_set": true}))
-	action := firstOf(t, plan, "ARCHIVE LOG CMDSCOPE(QMA1)")
+	plan := planText(t, exampleText(t), withBackupMember(map[string]any{"recovery_set": true}))
+	action := findAction(t, plan, "ARCHIVE LOG CMDSCOPE(QMA1)")
 	one, two := "MQP.QMA1.LOGCOPY1.DS01\n", "MQP.QMA1.LOGCOPY2.DS01\n"
 	next := []string{"   " + one, "   " + strings.Replace(one, "DS01", "DS02", 1), "   " + two, "   " + strings.Replace(two, "DS01", "DS02", 1)}
 	for name, test := range map[string]struct {
@@ -115,30 +115,29 @@ func TestConfirmArchiveLog(t *testing.T) {
 		"not switched": {nil, plugins.Pending},
 		"switched":     {next, plugins.Done},
 		"not archived": {append([]string{"Full logs to offload - 0 of 4", "Full logs to offload - 1 of 4"}, next...), plugins.Pending},
-		"nobody tells": {[]string{">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)", ">>> ERROR MQSC QSG1: DISPLAY LOG CMDSCOPE(*)"}, plugins.Unknown},
+		"no response":  {[]string{">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)", ">>> ERROR MQSC QSG1: DISPLAY LOG CMDSCOPE(*)"}, plugins.Unknown},
 	} {
-		got, err := Plugin{}.Confirm(t.Context(), action, played{parse(t, exampleText(t, test.changes...)).Player()})
+		got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, exampleText(t, test.changes...)).Player()))
 		if err != nil || got.State != test.state {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
 }
 
-// What is no action of this plugin, or says not of which group it is, is an error.
-func TestConfirmRefuses(t *testing.T) {
-	good := firstOf(t, planOn(t, exampleText(t), dedicated(nil)), "BACKUP")
-	for name, spoil := range map[string]func(*plugins.Action){
+func TestConfirmRejectsInvalidAction(t *testing.T) {
+	good := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP")
+	for name, change := range map[string]func(*plugins.Action){
 		"another command": func(a *plugins.Action) { a.Command.Text = "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(10)" },
 		"no command":      func(a *plugins.Action) { a.Command.Text = "" },
 		"another kind":    func(a *plugins.Action) { a.Kind = plugins.KindDelete },
 		"no group":        func(a *plugins.Action) { a.Items = a.Items[1:] },
-		"a torn address": func(a *plugins.Action) {
+		"truncated RBA": func(a *plugins.Action) {
 			a.Items = []string{"group QSG1", "qmname QMBK", "bkupsrba 1C0", "bkuperba 1C1"}
 		},
 	} {
 		a := good
-		spoil(&a)
-		if got, err := (Plugin{}).Confirm(t.Context(), a, played{parse(t, exampleText(t)).Player()}); err == nil {
+		change(&a)
+		if got, err := (Plugin{}).Confirm(t.Context(), a, plantest.NewHost(plantest.Parse(t, exampleText(t)).Player())); err == nil {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

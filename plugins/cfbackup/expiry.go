@@ -12,16 +12,15 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// expiring notes which archive data sets that a recovery reads may be deleted
-// before the next backup, and are in no other data set. Their catalog entries say
-// from which day on: one that has passed keeps nothing.
-func (j *judge) expiring(l *logmap.Map, whole bsds.Cover, read *logRead) {
-	if j.clock.now.IsZero() {
+// checkExpiration records a risk if a needed log range exists only in archive data sets
+// that expire before the next backup or have already expired.
+func (rc *readinessChecker) checkExpiration(l *logmap.Map, needed bsds.Cover, read *logRead) {
+	if rc.clock.now.IsZero() {
 		return
 	}
-	next := j.clock.wall(j.clock.now.Add(j.limits.interval))
+	next := rc.clock.toStamp(rc.clock.now.Add(rc.options.interval))
 	read.expires = map[string]time.Time{}
-	for _, place := range whole.Archives {
+	for _, place := range needed.Archives {
 		if on, ok := logmap.Expires(l.Entry(place.Log.DataSet)); ok && !on.After(next.Time) {
 			read.expires[place.Log.DataSet] = on
 		}
@@ -29,28 +28,27 @@ func (j *judge) expiring(l *logmap.Map, whole bsds.Cover, read *logRead) {
 	if len(read.expires) == 0 {
 		return
 	}
-	staying := l.Filter(func(state logmap.State, log *bsds.Log) bool {
-		_, goes := read.expires[log.DataSet]
-		return state != logmap.Missing && !goes
+	remaining := l.Filter(func(state logmap.State, log *bsds.Log) bool {
+		_, expires := read.expires[log.DataSet]
+		return state != logmap.Missing && !expires
 	})
-	cover, _ := staying.Cover(whole.Range.From, whole.Range.To)
+	cover, _ := remaining.Cover(needed.Range.From, needed.Range.To)
 	if len(cover.Gaps) == 0 {
 		read.expires = nil
 		return
 	}
 	for _, place := range l.Print.Holding(cover.Gaps[0].From) {
-		if on, goes := read.expires[place.Log.DataSet]; goes {
-			read.risks = append(read.risks, fmt.Sprintf("%s of %s may be deleted from %s on, before the next backup", place.Log.DataSet, l.Member.Name, on.Format(time.DateOnly)))
+		if date, expires := read.expires[place.Log.DataSet]; expires {
+			read.risks = append(read.risks, fmt.Sprintf("%s of %s expires on %s, before the next backup", place.Log.DataSet, l.Member.Name, date.Format(time.DateOnly)))
 			return
 		}
 	}
 }
 
-// lifetime is how long a member's archive data sets can be used for a recovery,
-// and by what.
+// lifetime is one limit on how long a member's archive logs remain usable.
 type lifetime struct {
-	lasts time.Duration
-	by    string
+	duration time.Duration
+	source   string
 }
 
 // lifetimes returns the limits on the life of a member's archive logs: ARCRETN and the
@@ -62,8 +60,8 @@ func lifetimes(m zos.Member, now time.Time) []lifetime {
 	}
 	inventory := logmap.ArchiveRateOf(&m, now)
 	if lasts, ok := inventory.Lifetime(); ok {
-		room := cmp.Or(inventory.Capacity.Value, bsds.MostArchives)
-		found = append(found, lifetime{lasts, fmt.Sprintf("a BSDS with room for %d archives, at %.1f an hour,", room, inventory.PerHour)})
+		capacity := cmp.Or(inventory.Capacity.Value, bsds.MostArchives)
+		found = append(found, lifetime{lasts, fmt.Sprintf("a BSDS that holds %d archive logs, at %.1f an hour,", capacity, inventory.PerHour)})
 	}
 	return found
 }
@@ -76,49 +74,49 @@ func cataloguedOnDisk(m zos.Member) bool {
 		!slices.ContainsFunc(m.Archives.NonVSAM, func(entry idcams.NonVSAM) bool { return !entry.Migrated() && entry.OnTape() != idcams.No })
 }
 
-// outlived tells whose archives the backup of a structure outlives. ARCRETN tells that
-// without a BSDS.
-func (j *judge) outlived(s zos.Structure) []string {
-	age, known := j.clock.age(s.Backup.EndedAt)
+// retentionRisks lists the members whose archive logs do not last until the structure's
+// next backup. For ARCRETN this needs no BSDS.
+func (rc *readinessChecker) retentionRisks(s zos.Structure) []string {
+	age, known := rc.clock.age(s.Backup.EndedAt)
 	if !known {
 		return nil
 	}
 	var risks []string
-	for _, name := range j.needed(s) {
-		risks = append(risks, short(name, j.lives[name], age+j.limits.interval)...)
+	for _, name := range rc.neededMembers(s) {
+		risks = append(risks, shortLifetimes(name, rc.lifetimes[name], age+rc.options.interval)...)
 	}
 	return risks
 }
 
-// short tells where a member's archives don't live as long as they are needed:
-// those since the last backup, until the next one (case 42).
-func short(name string, lives []lifetime, needed time.Duration) []string {
+// shortLifetimes describes the limits that are shorter than needed, which is the time
+// from the last backup to the next.
+func shortLifetimes(name string, limits []lifetime, needed time.Duration) []string {
 	var risks []string
-	for _, l := range lives {
-		if l.lasts < needed {
-			risks = append(risks, fmt.Sprintf("%s keeps the archive logs of %s for %s; they are needed for %s, until the next backup", l.by, name, ago(l.lasts), ago(needed)))
+	for _, l := range limits {
+		if l.duration < needed {
+			risks = append(risks, fmt.Sprintf("%s keeps the archive logs of %s for %s; they are needed for %s, until the next backup", l.source, name, formatDuration(l.duration), formatDuration(needed)))
 		}
 	}
 	return risks
 }
 
-// often gives how often to back up at the least: half of the time for which the
-// archives of every member live (case 42).
-func often(g *zos.Group) (time.Duration, bool) {
-	var least time.Duration
+// maxBackupInterval returns the longest advisable backup interval: half the shortest
+// archive log lifetime of any member.
+func maxBackupInterval(g *zos.Group) (time.Duration, bool) {
+	var shortest time.Duration
 	found := false
 	for _, m := range g.Members {
 		for _, l := range lifetimes(m, g.Observed) {
-			if !found || l.lasts < least {
-				least, found = l.lasts, true
+			if !found || l.duration < shortest {
+				shortest, found = l.duration, true
 			}
 		}
 	}
-	return least / 2, found
+	return shortest / 2, found
 }
 
-// ago writes a time as people say it: 30 h, 16.7 h, 45 min.
-func ago(d time.Duration) string {
+// formatDuration returns, for example, "30 h", "16.7 h" or "45 min".
+func formatDuration(d time.Duration) string {
 	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%d s", int64(d.Round(time.Second)/time.Second))

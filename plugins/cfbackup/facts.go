@@ -8,39 +8,39 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// view is a group as it was read, what the task says, and what follows of each
-// structure that can be backed up, or of which that is not known.
-type view struct {
+// planner holds the observed group and the request for one plan.
+type planner struct {
 	group   *zos.Group
 	request plugins.Request
 	clock   clock
-	ready   map[string]readiness
+	// by structure; omits those defined as not recoverable
+	readiness map[string]readiness
 }
 
-func newView(group *zos.Group, request plugins.Request) view {
-	v := view{group: group, request: request, clock: newClock(group.Observed, request.Target.Zone), ready: map[string]readiness{}}
-	judge := newJudge(group, v.clock, limits{
+func newPlanner(group *zos.Group, request plugins.Request) planner {
+	v := planner{group: group, request: request, clock: newClock(group.Observed, request.Target.Zone), readiness: map[string]readiness{}}
+	checker := newReadinessChecker(group, v.clock, checkOptions{
 		interval:   request.Config.Duration("interval"),
 		stuckAfter: request.Config.Duration("stuck_after"),
 		rate:       request.Config.Int("recovery_rate"),
 	})
 	for _, s := range group.Structures {
-		if can, known := s.Recoverable(); can || !known {
-			v.ready[s.Name] = judge.structure(s)
+		if isRecoverable, known := s.Recoverable(); isRecoverable || !known {
+			v.readiness[s.Name] = checker.check(s)
 		}
 	}
 	return v
 }
 
-// clock is the time of an observation, and how local stamps are read by it. The
-// members of a group share a sysplex and its time.
+// clock holds the observation time and the zone of local timestamps. All members of a
+// group share the sysplex time.
 type clock struct {
-	now  time.Time      // zero: not known
-	zone *time.Location // of local stamps
+	now  time.Time // zero if unknown
+	zone *time.Location
 }
 
-// newClock reads stamps in the target's zone, else with the offset that the
-// observation's own time has.
+// newClock uses the named zone, or the observation time's offset if the zone is empty or
+// invalid.
 func newClock(now time.Time, zone string) clock {
 	c := clock{now, now.Location()}
 	if zone != "" {
@@ -51,27 +51,28 @@ func newClock(now time.Time, zone string) clock {
 	return c
 }
 
-// moment converts a local time stamp to a point in time, or zero if that is not possible.
-func (c clock) moment(s mq.Stamp) time.Time {
+// toTime converts a local timestamp to a time, or zero if that is not possible.
+func (c clock) toTime(s mq.Stamp) time.Time {
 	if c.now.IsZero() {
 		return time.Time{}
 	}
 	return zos.StampTime(s, c.zone)
 }
 
-// slack is by how much the clocks of a system and of who looked at it may differ.
-const slack = 2 * time.Minute
+// maxClockSkew is the tolerated difference between the clocks of the group and the
+// observer.
+const maxClockSkew = 2 * time.Minute
 
-// age gives how long ago a local stamp was; false when no clock is known, or the
-// stamp lies in the future.
+// age returns the age of a local timestamp. It returns false if the observation time is
+// unknown or the timestamp is in the future.
 func (c clock) age(s mq.Stamp) (time.Duration, bool) {
-	at := c.moment(s)
+	at := c.toTime(s)
 	if at.IsZero() {
 		return 0, false
 	}
 	age := c.now.Sub(at)
-	return max(age, 0), age >= -slack
+	return max(age, 0), age >= -maxClockSkew
 }
 
-// wall gives a time as the group's wall clock shows it.
-func (c clock) wall(at time.Time) mq.Stamp { return mq.LocalStamp(at.In(c.zone)) }
+// toStamp converts a time to the group's local time.
+func (c clock) toStamp(at time.Time) mq.Stamp { return mq.LocalStamp(at.In(c.zone)) }

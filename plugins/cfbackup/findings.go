@@ -10,64 +10,63 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// findings is what a person should know beside the objects.
-func (v view) findings(c choice) []finding.Finding {
+func (pl planner) findings(sched schedule) []finding.Finding {
 	var found []finding.Finding
-	for _, p := range c.structures {
-		found = append(found, v.structureFindings(p)...)
+	for _, p := range sched.structures {
+		found = append(found, pl.structureFindings(p)...)
 	}
-	found = append(found, v.coverage(c)...)
-	found = append(found, v.backlogFindings(c)...)
-	found = append(found, v.placeFindings(c)...)
-	found = append(found, v.riskFindings()...)
-	found = append(found, v.setFindings(c)...)
+	found = append(found, pl.coverageFindings(sched)...)
+	found = append(found, pl.backlogFindings(sched)...)
+	found = append(found, pl.memberFindings(sched)...)
+	found = append(found, pl.riskFindings()...)
+	found = append(found, pl.recoverySetFindings(sched)...)
 	return found
 }
 
-func (v view) say(code finding.Code, format string, args ...any) finding.Finding {
-	return finding.About(v.group.Name, code, format, args...)
+func (pl planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {
+	return finding.About(pl.group.Name, code, format, args...)
 }
 
-// structureFindings says what is wrong with one structure.
-func (v view) structureFindings(p planned) []finding.Finding {
+func (pl planner) structureFindings(p structurePlan) []finding.Finding {
 	s := p.structure
-	r, ok := v.ready[s.Name]
+	r, ok := pl.readiness[s.Name]
 	if !ok {
 		return nil
 	}
-	found := v.failedFindings(s, r)
+	found := pl.structureFailureFindings(s, r)
 	switch never := s.Backup.Known && s.Backup.Status == zos.None; {
 	case never:
-		found = append(found, v.say(finding.NeverBackedUp, "%s can be recovered, and was never backed up", s.Name))
+		found = append(found, pl.newFinding(finding.NeverBackedUp, "%s is recoverable but was never backed up", s.Name))
 	case r.answer == no:
-		found = append(found, v.say(finding.RecoverWouldFail, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
+		found = append(found, pl.newFinding(finding.RecoverWouldFail, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
 	case r.answer == notKnown:
-		found = append(found, v.say(finding.RecoverNotKnown, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
+		found = append(found, pl.newFinding(finding.RecoverNotKnown, "%s: %s", s.Name, strings.Join(r.reasons, "; ")))
 	}
-	switch warn, critical := v.late(s); {
+	switch warn, critical := pl.isOverdue(s); {
 	case critical:
-		found = append(found, v.say(finding.BackupDayOld, "%s: its last backup ended at %s, %s ago", s.Name, s.Backup.EndedAt, ago(r.age)))
+		found = append(found, pl.newFinding(finding.BackupDayOld, "%s: its last backup ended at %s, %s ago", s.Name, s.Backup.EndedAt, formatDuration(r.age)))
 	case warn:
-		found = append(found, v.say(finding.BackupLate, "%s: its last backup ended at %s, %s ago, and there should be one every %s",
-			s.Name, s.Backup.EndedAt, ago(r.age), ago(v.request.Config.Duration("interval"))))
+		found = append(found, pl.newFinding(finding.BackupLate, "%s: its last backup ended at %s, %s ago; the interval is %s",
+			s.Name, s.Backup.EndedAt, formatDuration(r.age), formatDuration(pl.request.Config.Duration("interval"))))
 	}
-	switch p.course {
+	switch p.disposition {
 	case busy:
-		found = append(found, v.say(finding.BackupRunning, "%s: %s", s.Name, p.why))
+		found = append(found, pl.newFinding(finding.BackupRunning, "%s: %s", s.Name, p.reason))
 	case stuck:
-		found = append(found, v.say(finding.BackupStuck, "%s: %s", s.Name, p.why))
-	case blocked, doubtful:
-		found = append(found, v.say(finding.BackupBlocked, "%s: %s", s.Name, p.why))
+		found = append(found, pl.newFinding(finding.BackupStuck, "%s: %s", s.Name, p.reason))
+	case blocked, undetermined:
+		found = append(found, pl.newFinding(finding.BackupBlocked, "%s: %s", s.Name, p.reason))
 	}
-	return append(found, v.failures(s)...)
+	return append(found, pl.backupFailureFindings(s)...)
 }
 
-// failures tells of the newest backup that failed since the last good one: the
-// group's own display leaves the old values (trap 3). A message without a day counts
-// unless its log goes on to a backup that was completed.
-func (v view) failures(s zos.Structure) []finding.Finding {
+// backupFailureFindings reports the newest failed backup since the last successful one.
+// This comes from console messages, because DISPLAY CFSTATUS keeps showing the old
+// backup. An undated message counts unless the same member later logged a completed
+// backup.
+func (pl planner) backupFailureFindings(s zos.Structure) []finding.Finding {
 	var dated, undated zos.Event
-	for _, e := range v.group.EventsOf("CSQE106", "CSQE121") {
+	for _, e := range pl.group.EventsOf("CSQE106", "CSQE121") {
 		switch {
 		case e.Structure != s.Name:
 		case strings.HasPrefix(e.ID, "CSQE121"):
@@ -82,203 +81,207 @@ func (v view) failures(s zos.Structure) []finding.Finding {
 	}
 	last, when := dated, "at "+dated.At.String()
 	if dated.ID == "" || s.Backup.Taken() && !dated.At.After(s.Backup.EndedAt.Time) {
-		last, when = undated, "on a day that its message does not tell"
+		last, when = undated, "on an unknown date"
 	}
 	if last.ID == "" {
 		return nil
 	}
-	return []finding.Finding{v.say(finding.BackupFailed, "%s: a backup on %s failed %s: %s",
-		s.Name, last.Member, when, causeOf(last.Values["REASON"], s.Name, last.Member))}
+	return []finding.Finding{pl.newFinding(finding.BackupFailed, "%s: a backup on %s failed %s: %s",
+		s.Name, last.Member, when, explainReason(last.Values["REASON"], s.Name, last.Member))}
 }
 
-// failedFindings tells what RECOVER would do to a structure that has failed, or of
-// which a data set has: what it costs is for a person to weigh (case 44).
-func (v view) failedFindings(s zos.Structure, r readiness) []finding.Finding {
-	failed := failedSets(v.group, s.Name)
+// structureFailureFindings reports a failed structure or shared message data set, with
+// the cost of a RECOVER, which is for the operator to decide.
+func (pl planner) structureFailureFindings(s zos.Structure, r readiness) []finding.Finding {
+	failed := failedDataSetOwners(pl.group, s.Name)
 	if s.Status != zos.Failed && len(failed) == 0 {
 		return nil
 	}
-	cost := "it reads the logs since the last backup, on one image"
-	if r.counts {
+	cost := "it reads the logs since the last backup, on one system"
+	if r.hasBytes {
 		var names []string
 		for _, read := range r.reads {
 			names = append(names, read.member)
 		}
-		cost = fmt.Sprintf("it reads %s of log of %s, about %s minutes, on one image", recoverypoint.SizeUp(r.bytes), strings.Join(names, ", "), minutes(r.takes))
+		cost = fmt.Sprintf("it reads %s from the logs of %s in about %s minutes, on one system", recoverypoint.BytesRoundedUp(r.bytes), strings.Join(names, ", "), formatMinutes(r.duration))
 	}
-	race := ""
+	autoRecovery := ""
 	if s.Defined.Recauto == zos.Yes {
-		race = "; RECAUTO(YES): it may have been begun by itself, and a second one is refused (CSQE101I)"
+		autoRecovery = "; RECAUTO(YES): recovery may have started automatically, in which case a second RECOVER is refused (CSQE101I)"
 	}
 	if s.Status == zos.Failed {
-		return []finding.Finding{v.say(finding.StructureFailed, "%s has failed. For a person: %s: %s; nonpersistent messages are lost; would it work: %s%s",
-			s.Name, v.recoverCommand(s), cost, r.answer, race)}
+		return []finding.Finding{pl.newFinding(finding.StructureFailed, "%s has failed. To recover it, issue %s: %s; nonpersistent messages are lost; expected to succeed: %s%s",
+			s.Name, pl.recoverCommand(s), cost, r.answer, autoRecovery)}
 	}
-	return []finding.Finding{v.say(finding.StructureFailed,
-		"%s is %s, and the data sets of %s have failed. For a person: %s sets the whole structure FAILED and throws its nonpersistent messages away, nobody can use it meanwhile; %s; would it work: %s%s",
-		s.Name, s.Status, strings.Join(failed, ", "), v.recoverCommand(s), cost, r.answer, race)}
+	return []finding.Finding{pl.newFinding(finding.StructureFailed,
+		"%s is %s, but the data sets of %s have failed. Issuing %s marks the whole "+
+			"structure FAILED, discards its nonpersistent messages and makes it "+
+			"unavailable until it is recovered; %s; expected to succeed: %s%s",
+		s.Name, s.Status, strings.Join(failed, ", "), pl.recoverCommand(s), cost, r.answer, autoRecovery)}
 }
 
-// coverage names the structures that can't be backed up, against the definitions:
-// BACKUP CFSTRUCT(*) passes over them without a word (trap 6).
-func (v view) coverage(c choice) []finding.Finding {
-	var not, can []string
-	for _, p := range c.structures {
-		if p.course == cannot {
-			not = append(not, fmt.Sprintf("%s (%s)", p.structure.Name, inWord(p.structure)))
+// coverageFindings lists the structures that are and are not recoverable. BACKUP
+// CFSTRUCT(*) skips the latter silently.
+func (pl planner) coverageFindings(sched schedule) []finding.Finding {
+	var excluded, covered []string
+	for _, p := range sched.structures {
+		if p.disposition == notRecoverable {
+			excluded = append(excluded, fmt.Sprintf("%s (%s)", p.structure.Name, unrecoverableAttribute(p.structure)))
 		} else {
-			can = append(can, p.structure.Name)
+			covered = append(covered, p.structure.Name)
 		}
 	}
-	slices.Sort(not)
-	slices.Sort(can)
+	slices.Sort(excluded)
+	slices.Sort(covered)
 	text := "no structure can be recovered"
-	if len(can) > 0 {
-		text = "of " + strings.Join(can, ", ") + " only persistent messages are protected"
+	if len(covered) > 0 {
+		text = "backups of " + strings.Join(covered, ", ") + " protect only persistent messages"
 	}
-	if len(not) > 0 {
-		text += "; not recoverable: " + strings.Join(not, ", ")
+	if len(excluded) > 0 {
+		text += "; not recoverable: " + strings.Join(excluded, ", ")
 	}
-	if len(can)+len(not) == 0 {
+	if len(covered)+len(excluded) == 0 {
 		return nil
 	}
-	return []finding.Finding{v.say(finding.NotRecoverable, "%s", text)}
+	return []finding.Finding{pl.newFinding(finding.NotRecoverable, "%s", text)}
 }
 
-// inWord says in a word why a structure can't be backed up.
-func inWord(s zos.Structure) string {
+// unrecoverableAttribute returns the attribute that makes a structure unrecoverable.
+func unrecoverableAttribute(s zos.Structure) string {
 	if s.Defined.Recover == zos.No {
 		return "RECOVER(NO)"
 	}
 	return fmt.Sprintf("CFLEVEL(%d)", s.Defined.Level.Value)
 }
 
-// placeFindings says where backups are taken, if not where they should be.
-func (v view) placeFindings(c choice) []finding.Finding {
+// memberFindings reports suspended logs and problems with the member that takes the
+// backups.
+func (pl planner) memberFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
-	for _, m := range v.group.Members {
+	for _, m := range pl.group.Members {
 		if m.Log.Suspended == zos.Yes {
-			found = append(found, v.say(finding.LogWriteSuspended, "%s: its log is suspended; RESUME QMGR LOG at its console", m.Name))
+			found = append(found, pl.newFinding(finding.LogWriteSuspended, "%s: logging is suspended; issue RESUME QMGR LOG at its console", m.Name))
 		}
 	}
-	if len(v.ready) == 0 {
+	if len(pl.readiness) == 0 {
 		return found
 	}
-	if !c.fit() {
-		return append(found, v.say(finding.NoBackupMember, "%s", v.nobody(c)))
+	if !sched.hasEligibleMember() {
+		return append(found, pl.newFinding(finding.NoBackupMember, "%s", pl.explainNoMember(sched)))
 	}
-	for _, p := range c.places {
-		if c.writes[p.name] == 0 {
+	for _, p := range sched.candidates {
+		if sched.imageBytes[p.name] == 0 {
 			continue
 		}
-		if p.name != v.dedicated() {
-			why := c.place(v.dedicated()).lacks()
-			if why == "" {
-				why = "it can't back up all structures"
+		if p.name != pl.dedicatedMember() {
+			reason := sched.candidate(pl.dedicatedMember()).problems()
+			if reason == "" {
+				reason = "it cannot back up all structures"
 			}
-			found = append(found, v.say(finding.StandInUsed, "%s stands in for %s: %s", p.name, orNobody(v.dedicated()), why))
-		} else if text := traffic(v.group, p.name); text != "" {
-			found = append(found, v.say(finding.BackupHasTraffic, "%s", text))
+			found = append(found, pl.newFinding(finding.StandInUsed, "%s takes backups instead of %s: %s", p.name, describeDedicated(pl.dedicatedMember()), reason))
+		} else if text := describeTraffic(pl.group, p.name); text != "" {
+			found = append(found, pl.newFinding(finding.BackupHasTraffic, "%s", text))
 		}
 	}
 	return found
 }
 
-func orNobody(name string) string {
+func describeDedicated(name string) string {
 	if name == "" {
-		return "a dedicated member, of which none is named"
+		return "a dedicated member (none is configured)"
 	}
 	return name
 }
 
-// nobody says why no member takes backups, and which could if it were named.
-func (v view) nobody(c choice) string {
+// explainNoMember explains why no configured member can take backups, and lists the
+// members that could.
+func (pl planner) explainNoMember(sched schedule) string {
 	var parts []string
-	for _, p := range c.places {
-		parts = append(parts, p.name+" can't take backups: "+p.lacks())
+	for _, p := range sched.candidates {
+		parts = append(parts, p.name+" cannot take backups: "+p.problems())
 	}
 	if len(parts) == 0 {
-		parts = append(parts, "no member is named that takes the backups")
+		parts = append(parts, "no backup member is configured; set backup_queue_manager")
 	}
 	var others []string
-	for _, m := range v.group.Members {
-		if p := v.placeOf(m.Name); p.fit() && !slices.ContainsFunc(c.places, func(q place) bool { return q.name == p.name }) {
+	for _, m := range pl.group.Members {
+		if p := pl.evaluateMember(m.Name); p.isEligible() && !slices.ContainsFunc(sched.candidates, func(q candidate) bool { return q.name == p.name }) {
 			others = append(others, m.Name)
 		}
 	}
 	if len(others) > 0 {
-		parts = append(parts, "able, and not named for it: "+strings.Join(others, ", "))
+		parts = append(parts, "eligible but not configured: "+strings.Join(others, ", "))
 	}
 	return strings.Join(parts, "; ")
 }
 
-// riskFindings tells which logs may be gone before the next backup, each once,
-// and how often to back up.
-func (v view) riskFindings() []finding.Finding {
+// riskFindings reports, once each, the logs that may be lost before the next backup.
+func (pl planner) riskFindings() []finding.Finding {
 	var found []finding.Finding
-	var said []string
-	for _, s := range v.group.Structures {
-		for _, risk := range v.ready[s.Name].risks {
-			if !slices.Contains(said, risk) {
-				said = append(said, risk)
-				found = append(found, v.say(finding.LogsExpire, "%s: %s%s", s.Name, risk, v.advice()))
+	var reported []string
+	for _, s := range pl.group.Structures {
+		for _, risk := range pl.readiness[s.Name].risks {
+			if !slices.Contains(reported, risk) {
+				reported = append(reported, risk)
+				found = append(found, pl.newFinding(finding.LogsExpire, "%s: %s%s", s.Name, risk, pl.intervalAdvice()))
 			}
 		}
 	}
 	return found
 }
 
-func (v view) advice() string {
-	every, ok := often(v.group)
+func (pl planner) intervalAdvice() string {
+	every, ok := maxBackupInterval(pl.group)
 	if !ok || every <= 0 {
 		return ""
 	}
-	return "; back up at least every " + ago(every)
+	return "; back up at least every " + formatDuration(every)
 }
 
-// setFindings speaks of the recovery set: of the one that this run makes, and of
-// the one that was shipped.
-func (v view) setFindings(c choice) []finding.Finding {
+// recoverySetFindings reports on the last shipped recovery set and on the one that this
+// run creates.
+func (pl planner) recoverySetFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
-	if set, ok := v.shippedSet(); ok && set.valid == no {
-		found = append(found, v.say(finding.RecoverySetInvalid, "copied at %s: %s", set.copied.In(v.clock.zone).Format(stampForm[:16]), set.why))
+	if set, ok := pl.shippedSet(); ok && set.valid == no {
+		found = append(found, pl.newFinding(finding.RecoverySetInvalid, "copied at %s: %s", set.copied.In(pl.clock.zone).Format(stampLayout[:16]), set.reason))
 	}
-	if !v.request.Config.Bool("recovery_set") {
-		return append(found, v.imageFindings()...)
+	if !pl.request.Config.Bool("recovery_set") {
+		return append(found, pl.unarchivedImageFindings()...)
 	}
-	var lacks []string
-	if !v.complete(c) {
-		lacks = append(lacks, "not every structure is backed up: no log is archived for it")
+	var problems []string
+	if !pl.backsUpAll(sched) {
+		problems = append(problems, "not every structure is backed up, so no logs are archived")
 	}
-	for _, m := range v.group.Members {
-		if why := unarchivable(m); why != "" {
-			lacks = append(lacks, fmt.Sprintf("the log of %s can't be archived: %s", m.Name, why))
+	for _, m := range pl.group.Members {
+		if reason := whyNotArchivable(m); reason != "" {
+			problems = append(problems, fmt.Sprintf("the log of %s cannot be archived: %s", m.Name, reason))
 		}
 	}
-	if len(lacks) > 0 {
-		found = append(found, v.say(finding.RecoverySetOpen, "%s", strings.Join(lacks, "; ")))
+	if len(problems) > 0 {
+		found = append(found, pl.newFinding(finding.RecoverySetOpen, "%s", strings.Join(problems, "; ")))
 	}
-	if v.complete(c) {
-		found = append(found, v.say(finding.CopyBackupTable,
-			"after the last backup: SELECT * FROM %s (UNLOAD or DSNTIAUL); when table, archives and page sets are shipped: mqhk note shipped %s",
-			zos.BackupTable, v.group.Name))
+	if pl.backsUpAll(sched) {
+		found = append(found, pl.newFinding(finding.CopyBackupTable,
+			"after the last backup, copy the backup table: SELECT * FROM %s (UNLOAD or DSNTIAUL); "+
+				"once the table, archive logs and page sets are shipped, run: mqhk note shipped %s",
+			zos.BackupTable, pl.group.Name))
 	}
 	return found
 }
 
-// imageFindings names the members of which images are in active logs alone, where
-// they are not offloaded by themselves for want of other work (trap 8).
-func (v view) imageFindings() []finding.Finding {
-	by := map[string][]string{}
-	for _, s := range v.group.Structures {
-		if r := v.ready[s.Name]; imagePlace(r) == "active logs" && r.aged && r.age >= 2*v.request.Config.Duration("interval") {
-			by[s.Backup.QueueManager] = append(by[s.Backup.QueueManager], s.Name)
+// unarchivedImageFindings reports images that are still only in active logs, as happens
+// on a member with too little work to trigger an offload.
+func (pl planner) unarchivedImageFindings() []finding.Finding {
+	byMember := map[string][]string{}
+	for _, s := range pl.group.Structures {
+		if r := pl.readiness[s.Name]; imageLocation(r) == "active logs" && r.hasAge && r.age >= 2*pl.request.Config.Duration("interval") {
+			byMember[s.Backup.QueueManager] = append(byMember[s.Backup.QueueManager], s.Name)
 		}
 	}
 	var found []finding.Finding
-	for _, m := range v.group.Members {
-		if names := by[m.Name]; len(names) > 0 {
-			found = append(found, v.say(finding.ImageNotArchived, "the images of %s are in active logs of %s alone", strings.Join(names, ", "), m.Name))
+	for _, m := range pl.group.Members {
+		if names := byMember[m.Name]; len(names) > 0 {
+			found = append(found, pl.newFinding(finding.ImageNotArchived, "the images of %s are only in the active logs of %s", strings.Join(names, ", "), m.Name))
 		}
 	}
 	return found

@@ -12,16 +12,16 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// plannedCommands are all that there are: each for one member by name, as MQ names
-// things, and none that carries another command along.
+// plannedCommands matches the only commands the plugin may plan: one command, for one
+// member, with valid MQ names.
 var plannedCommands = regexp.MustCompile(`^(BACKUP CFSTRUCT\([A-Z][A-Z0-9]{0,11}\) CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\) EXCLINT\(30\)|ARCHIVE LOG CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\))$`)
 
-// Whatever a transcript holds, a plan is made of it without a panic, the same each
-// time, of commands of this plugin for the member that was named or its stand-in;
-// RECOVER is never among them. So is what became of each action.
+// For any transcript, Plan and Confirm must be deterministic and must not panic. Backups
+// may run only on the configured members, and RECOVER is never planned.
 func FuzzPlan(f *testing.F) {
 	for _, name := range []string{filepath.Join("testdata", "qsg6.mqt")} {
 		text, err := os.ReadFile(name)
@@ -49,13 +49,13 @@ func FuzzPlan(f *testing.F) {
 			t.Fatal(err)
 		}
 		request := plugins.Request{Target: script.Targets()[0], Config: config, Round: 1}
-		plan, err := Plugin{}.Plan(t.Context(), request, played{script.Player()})
+		plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
 		if err != nil {
-			return // a target that is no group of z/OS
+			return // not a z/OS group
 		}
-		again, err := Plugin{}.Plan(t.Context(), request, played{script.Player()})
+		again, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
 		if diff := cmp.Diff(plan, again); err != nil || diff != "" {
-			t.Errorf("another plan: %v %s", err, diff)
+			t.Errorf("the second plan differs: %v %s", err, diff)
 		}
 		if err := plugins.CheckPictures(plan.Pictures); err != nil {
 			t.Error(err)
@@ -67,7 +67,7 @@ func FuzzPlan(f *testing.F) {
 				t.Fatalf("%+v", a)
 			}
 			if parts[2] != "" && parts[2] != "QMBK" && parts[2] != "M60A" {
-				t.Errorf("%s on a member that nobody named", a.Command.Text)
+				t.Errorf("%s runs on a member that is not configured", a.Command.Text)
 			}
 			for _, id := range a.After {
 				if !earlier[id] {
@@ -75,13 +75,13 @@ func FuzzPlan(f *testing.F) {
 				}
 			}
 			earlier[a.ID] = true
-			first, err := Plugin{}.Confirm(t.Context(), a, played{script.Player()})
-			second, errAgain := Plugin{}.Confirm(t.Context(), a, played{script.Player()})
+			first, err := Plugin{}.Confirm(t.Context(), a, plantest.NewHost(script.Player()))
+			second, errAgain := Plugin{}.Confirm(t.Context(), a, plantest.NewHost(script.Player()))
 			if diff := cmp.Diff(first, second); err != nil || errAgain != nil || diff != "" {
 				t.Errorf("%s: %v, %v, %s", a.ID, err, errAgain, diff)
 			}
 			if first.State == plugins.Done && strings.HasPrefix(a.Command.Text, "BACKUP") {
-				t.Errorf("%s is done, and nothing has changed: %s", a.ID, first.Evidence)
+				t.Errorf("%s is confirmed although nothing has changed: %s", a.ID, first.Evidence)
 			}
 		}
 	})

@@ -7,8 +7,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// pasted is what an administrator writes who pastes the one display that matters.
-const pasted = `>>> CLOCK 2026-05-28T02:00:00+02:00
+// minimalTranscript has only the one display that an administrator would paste.
+const minimalTranscript = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QSG QSG1 zos
 >>> ZONE QSG1 Europe/Berlin
 >>> MEMBER QMA1 QSG1 active
@@ -18,42 +18,42 @@ CFSTATUS(APPSTR1) TYPE(BACKUP) STATUS(ACTIVE) QMNAME(QMBK) BKUPTIME(20.00.00) BK
 BKUPSIZE(3) BKUPSRBA(000000529193) BKUPERBA(00000089C1E1) LOGS( QMBK,QMA1 )
 `
 
-// Case 38 from the log of the started task, whose lines have no day.
-func TestCase38FromJobLog(t *testing.T) {
+// Lines in a started task's job log have no date.
+func TestFailedBackupInJobLog(t *testing.T) {
 	const (
 		failed = "01.30.01 STC00123  CSQE106E +QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50D00\n"
 		done   = "01.40.00 STC00123  CSQE121I +QMBK CSQELBK1 Backup of structure APPSTR1 completed at RBA=00000089C1E1, size 3 MB\n"
 	)
 	for name, test := range map[string]struct{ log, want string }{
-		"no day":                 {failed, "on a day that its message does not tell"},
+		"no day":                 {failed, "on an unknown date"},
 		"after a good one":       {done + failed, "START SMDSCONN"},
 		"before a good one":      {failed + done, ""},
-		"below the day":          {"00.00.00 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n" + failed, "failed at 2026-05-28 01:30:01"},
+		"after a date line":      {"00.00.00 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n" + failed, "failed at 2026-05-28 01:30:01"},
 		"before the last backup": {"00.00.00 STC00123 ---- MONDAY,    25 MAY 2026 ----\n" + failed, ""},
 	} {
-		got := text(planOn(t, pasted+">>> SYSLOG QMBK\n"+test.log, dedicated(nil)), finding.BackupFailed)
+		got := findingText(planText(t, minimalTranscript+">>> SYSLOG QMBK\n"+test.log, withBackupMember(nil)), finding.BackupFailed)
 		if !strings.Contains(got, test.want) || test.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", name, got, test.want)
 		}
 	}
 }
 
-// Case 42: that a day of retention is less than 30 hours takes no BSDS to tell.
-func TestCase42WithoutBSDS(t *testing.T) {
-	plan := planOn(t, pasted+`>>> MQSC QMA1: DISPLAY ARCHIVE
+// No BSDS is needed to see that ARCRETN(1) is too short for a 30-hour-old backup.
+func TestShortRetentionWithoutBSDS(t *testing.T) {
+	plan := planText(t, minimalTranscript+`>>> MQSC QMA1: DISPLAY ARCHIVE
 CSQJ322I +QMA1 DISPLAY ARCHIVE report ...
 Parameter   Initial value          SET value
 ----------- ---------------------- ----------
 ARCRETN     1
 End of ARCHIVE report
-`, dedicated(nil))
-	if got := text(plan, finding.LogsExpire); !strings.Contains(got, "ARCRETN(1) keeps the archive logs of QMA1 for 24 h") {
-		t.Error(shown(plan))
+`, withBackupMember(nil))
+	if got := findingText(plan, finding.LogsExpire); !strings.Contains(got, "ARCRETN(1) keeps the archive logs of QMA1 for 24 h") {
+		t.Error(dumpPlan(plan))
 	}
 }
 
-// A print that has lost a line, or says two things, gives no yes.
-func TestNoYesFromTornPrints(t *testing.T) {
+// Truncated or contradictory output must never give the verdict yes.
+func TestCorruptOutputIsNeverYes(t *testing.T) {
 	const entry = "NONVSAM ------- MQP.QMA2.ARC2.A0000001\n"
 	for name, change := range map[string][]string{
 		"listed and not found":     {entry, "IDC3012I ENTRY MQP.QMA2.ARC2.A0000001 NOT FOUND\n" + entry},
@@ -63,8 +63,8 @@ func TestNoYesFromTornPrints(t *testing.T) {
 		"no status of CSQ_ADMIN":   {"CFTYPE(ADMIN)\nSTATUS(ACTIVE)", "CFTYPE(ADMIN)"},
 		"two widths":               {"Latest RBA=0000", "Latest RBA="},
 	} {
-		if head := planOn(t, exampleText(t, change...), dedicated(nil)).Objects[0]; head.Verdict == yes.String() {
-			t.Errorf("%s: %s", name, head.Reason)
+		if summary := planText(t, exampleText(t, change...), withBackupMember(nil)).Objects[0]; summary.Verdict == yes.String() {
+			t.Errorf("%s: %s", name, summary.Reason)
 		}
 	}
 }

@@ -12,8 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// answer is what is said to a question such as whether RECOVER would work. The
-// order is how they combine: one no is enough.
+// answer is a three-valued result. The values are ordered so that min combines them.
 type answer uint8
 
 const (
@@ -22,207 +21,206 @@ const (
 	yes
 )
 
-// String gives the word used in reports.
+// String returns the value used in reports.
 func (a answer) String() string { return [...]string{"no", "not known", "yes"}[min(a, yes)] }
 
-// readiness says whether RECOVER CFSTRUCT would work for a structure, if it
-// failed now.
+// readiness describes whether RECOVER CFSTRUCT would succeed if a structure failed now.
 type readiness struct {
 	answer  answer
-	reasons []string // why it is not yes; those for no first
+	reasons []string // why the answer is not yes; failures first
 	stuck   string   // see stuckInUse
 
-	age  time.Duration // of the last backup; aged: it is known
-	aged bool
+	age    time.Duration // of the last backup
+	hasAge bool
 
-	from   bsds.LRSN // from which every member's log is read; not known: zero
-	reads  []logRead // whose logs, by name
-	image  []bsds.Place
-	bytes  int64         // of log that is read; counted: all of them are in it
-	takes  time.Duration // by the rate of the config
-	counts bool
+	from     bsds.LRSN // where recovery starts in every member's log; zero if unknown
+	reads    []logRead // sorted by member
+	image    []bsds.Place
+	bytes    int64         // amount of log to read
+	duration time.Duration // estimated from recovery_rate
+	// bytes and duration cover all members
+	hasBytes bool
 
-	// risks say which of the logs may be gone before the next backup: they are
-	// there now (case 42).
+	// risks lists logs that are available now but may be lost before the next backup.
 	risks []string
 }
 
-// limits are the settings that a judgement is made with.
-type limits struct {
+// checkOptions holds the task settings used by a readinessChecker.
+type checkOptions struct {
 	interval   time.Duration // until the next backup
 	stuckAfter time.Duration // see stuckInUse
-	rate       int64         // bytes of log that a recovery reads in a second
+	rate       int64         // bytes of log that a recovery reads per second
 }
 
-// doubts collects reasons: those against a yes, and what was not learned.
-type doubts struct{ against, open []string }
+// problemList collects the reasons why an answer is no or unknown.
+type problemList struct{ failures, unknowns []string }
 
-func (d *doubts) say(a answer, format string, args ...any) {
+func (l *problemList) add(a answer, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	switch {
-	case a == no && !slices.Contains(d.against, text):
-		d.against = append(d.against, text)
-	case a == notKnown && !slices.Contains(d.open, text):
-		d.open = append(d.open, text)
+	case a == no && !slices.Contains(l.failures, text):
+		l.failures = append(l.failures, text)
+	case a == notKnown && !slices.Contains(l.unknowns, text):
+		l.unknowns = append(l.unknowns, text)
 	}
 }
 
-func (d *doubts) answer() answer {
+func (l *problemList) answer() answer {
 	switch {
-	case len(d.against) > 0:
+	case len(l.failures) > 0:
 		return no
-	case len(d.open) > 0:
+	case len(l.unknowns) > 0:
 		return notKnown
 	}
 	return yes
 }
 
-// judge answers for the structures of one group. It has no clock and asks
-// nothing.
-type judge struct {
-	group  *zos.Group
-	clock  clock
-	limits limits
-	logs   *logmap.Group
-	reads  map[readKey]logRead
-	lives  map[string][]lifetime      // of the members' archives
-	rows   map[string][]zos.BackupRow // of the repository, by structure
-	doubts []finding.Finding          // of the whole group
+// readinessChecker determines whether the structures of a group could be recovered. It
+// uses only observed data.
+type readinessChecker struct {
+	group         *zos.Group
+	clock         clock
+	options       checkOptions
+	logs          *logmap.Group
+	reads         map[readKey]logRead
+	lifetimes     map[string][]lifetime      // by member
+	rows          map[string][]zos.BackupRow // rows of the Db2 backup table, by structure
+	groupProblems []finding.Finding
 }
 
-func newJudge(group *zos.Group, clock clock, limits limits) *judge {
-	j := &judge{group: group, clock: clock, limits: limits, logs: logmap.NewGroup(group), reads: map[readKey]logRead{},
-		lives: map[string][]lifetime{}, rows: map[string][]zos.BackupRow{}, doubts: logmap.Doubts(group)}
+func newReadinessChecker(group *zos.Group, clock clock, limits checkOptions) *readinessChecker {
+	rc := &readinessChecker{group: group, clock: clock, options: limits, logs: logmap.NewGroup(group), reads: map[readKey]logRead{},
+		lifetimes: map[string][]lifetime{}, rows: map[string][]zos.BackupRow{}, groupProblems: logmap.Doubts(group)}
 	for _, m := range group.Members {
-		j.lives[m.Name] = lifetimes(m, group.Observed)
+		rc.lifetimes[m.Name] = lifetimes(m, group.Observed)
 	}
 	for _, row := range group.Repository {
-		j.rows[row.Structure] = append(j.rows[row.Structure], row)
+		rc.rows[row.Structure] = append(rc.rows[row.Structure], row)
 	}
-	return j
+	return rc
 }
 
-// structure answers for one structure. Everything that RECOVER needs has to be
-// there: what is missing is a no, what was not learned leaves it not known.
-func (j *judge) structure(s zos.Structure) readiness {
+// check checks everything that RECOVER needs for a structure. Anything missing makes the
+// answer no; anything unobserved makes it unknown.
+func (rc *readinessChecker) check(s zos.Structure) readiness {
 	var r readiness
-	var d doubts
+	var problems problemList
 	if _, known := s.Recoverable(); !known {
-		d.say(notKnown, "whether it can be recovered is not known: CFLEVEL or RECOVER was not told")
+		problems.add(notKnown, "recoverability is unknown: CFLEVEL or RECOVER was not reported")
 	}
 	b := s.Backup
-	r.age, r.aged = j.clock.age(b.EndedAt)
+	r.age, r.hasAge = rc.clock.age(b.EndedAt)
 	switch {
 	case !b.Known:
-		d.say(notKnown, "its last backup is not known")
+		problems.add(notKnown, "its last backup is unknown")
 	case b.Status == zos.None:
-		d.say(no, "it was never backed up: a recovery would read every log back to the day on which the structure was made")
+		problems.add(no, "it was never backed up: a recovery would need all logs since the structure was created")
 	case !b.Taken():
-		d.say(notKnown, "which backup is its last one was not told (STATUS(%s))", b.Status)
+		problems.add(notKnown, "its last backup was not reported (STATUS(%s))", b.Status)
 	default:
-		j.backup(&r, &d, s)
-		r.risks = append(r.risks, j.outlived(s)...)
+		rc.checkBackup(&r, &problems, s)
+		r.risks = append(r.risks, rc.retentionRisks(s)...)
 	}
-	j.state(&d, s)
-	j.attempted(&d, s)
-	if r.stuck = stuckInUse(j.group, s, j.limits.stuckAfter); r.stuck != "" {
-		d.say(notKnown, "%s", r.stuck)
+	rc.checkState(&problems, s)
+	rc.checkFailedRecover(&problems, s)
+	if r.stuck = stuckInUse(rc.group, s, rc.options.stuckAfter); r.stuck != "" {
+		problems.add(notKnown, "%s", r.stuck)
 	}
-	j.db2(&d)
-	r.answer, r.reasons = d.answer(), slices.Concat(d.against, d.open)
+	rc.checkDB2(&problems)
+	r.answer, r.reasons = problems.answer(), slices.Concat(problems.failures, problems.unknowns)
 	return r
 }
 
-// state looks for what is in the way of RECOVER beside its logs: the structure being in
-// use by another command (trap 4), and what is in doubt of the whole group.
-func (j *judge) state(d *doubts, s zos.Structure) {
+// checkState checks for obstacles other than logs: another command using the structure, a
+// disabled data set, or unreliable data about the group.
+func (rc *readinessChecker) checkState(problems *problemList, s zos.Structure) {
 	switch is := func(status zos.Status) bool { return s.Status == status || s.Backup.Status == status }; {
 	case is(zos.InRecover):
-		d.say(no, "a recovery of it is running; another RECOVER would be refused (CSQE101I)")
+		problems.add(no, "a recovery is running; another RECOVER would be refused (CSQE101I)")
 	case is(zos.InBackup):
-		d.say(notKnown, "a backup of it has not ended; RECOVER is refused for as long as that holds it (CSQE101I)")
+		problems.add(notKnown, "a backup has not finished; RECOVER is refused until it does (CSQE101I)")
 	case is(zos.Unknown):
-		d.say(notKnown, "the group itself does not know its state (STATUS(UNKNOWN))")
+		problems.add(notKnown, "the group reports STATUS(UNKNOWN)")
 	}
-	for i := range j.group.DataSets {
-		if ds := &j.group.DataSets[i]; ds.Structure == s.Name && ds.Access == "DISABLED" {
-			d.say(notKnown, "RECOVER must write to the disabled data set of %s; first issue RESET SMDS(%[1]s) CFSTRUCT(%s) ACCESS(ENABLED)", ds.Owner, s.Name)
+	for i := range rc.group.DataSets {
+		if ds := &rc.group.DataSets[i]; ds.Structure == s.Name && ds.Access == "DISABLED" {
+			problems.add(notKnown, "RECOVER must write to the disabled data set of %s; first issue RESET SMDS(%[1]s) CFSTRUCT(%s) ACCESS(ENABLED)", ds.Owner, s.Name)
 		}
 	}
-	if len(j.doubts) > 0 { // one is enough, and is said of every structure
-		d.say(notKnown, "%s", j.doubts[0].Text)
+	if len(rc.groupProblems) > 0 { // one is enough, since it is repeated for every structure
+		problems.add(notKnown, "%s", rc.groupProblems[0].Text)
 	}
 }
 
-// db2 looks for a member that could carry out RECOVER: it is one that is active
-// and connected to Db2, where the backups are recorded (00C50006).
-func (j *judge) db2(d *doubts) {
-	told := false
-	for _, m := range j.group.Members {
+// checkDB2 checks that some active member is connected to Db2, where backups are
+// recorded. Otherwise RECOVER fails with reason 00C50006.
+func (rc *readinessChecker) checkDB2(problems *problemList) {
+	isReported := false
+	for _, m := range rc.group.Members {
 		if m.Status == zos.MemberActive && m.DB2Connection == db2Active {
 			return
 		}
-		told = told || m.Status != zos.MemberUnknown && m.DB2Connection != ""
+		isReported = isReported || m.Status != zos.MemberUnknown && m.DB2Connection != ""
 	}
-	if told {
-		d.say(no, "no active member is connected to Db2, where RECOVER looks the backup up (00C50006)")
+	if isReported {
+		problems.add(no, "no active member is connected to Db2, which RECOVER needs to find the backup (00C50006)")
 		return
 	}
-	d.say(notKnown, "whether a member is connected to Db2 is not known")
+	problems.add(notKnown, "the members' Db2 connection status is unknown")
 }
 
-// db2Active is the state of a connection to Db2 that works (DISPLAY GROUP).
+// db2Active is the DISPLAY GROUP status of a working Db2 connection.
 const db2Active = "ACTIVE"
 
-// backup looks for all that a recovery from the last backup reads.
-func (j *judge) backup(r *readiness, d *doubts, s zos.Structure) {
+// checkBackup checks the image and logs that a recovery from the last backup reads.
+func (rc *readinessChecker) checkBackup(r *readiness, problems *problemList, s zos.Structure) {
 	b := s.Backup
-	if !r.aged {
-		d.say(notKnown, "how old its backup is is not known: it ended at %q", b.EndedAt)
+	if !r.hasAge {
+		problems.add(notKnown, "the age of its backup is unknown: it ended at %q", b.EndedAt)
 	}
-	j.recorded(d, s)
-	taker := j.logs.Members[b.QueueManager]
-	if taker == nil {
-		d.say(notKnown, "the BSDS of %s, which took the backup, was not read", b.QueueManager)
+	rc.checkBackupTable(problems, s)
+	imageLog := rc.logs.Members[b.QueueManager]
+	if imageLog == nil {
+		problems.add(notKnown, "the BSDS of %s, which took the backup, was not read", b.QueueManager)
 		return
 	}
-	image := taker.Range(b.Start, b.End)
+	image := imageLog.Range(b.Start, b.End)
 	r.image = slices.Concat(image.Archives, image.Actives)
-	d.say(answerOf(image.State), "the image (%s to %s of %s): %s", b.Start, b.End, b.QueueManager, image.Reason)
-	from, ok := j.logs.RecoveryStart(&s)
+	problems.add(answerOf(image.State), "the image (%s to %s of %s): %s", b.Start, b.End, b.QueueManager, image.Reason)
+	from, ok := rc.logs.RecoveryStart(&s)
 	if !ok {
-		d.say(notKnown, "from which LRSN on logs are needed is not known: the BSDS of %s has none for %s", b.QueueManager, b.Start)
+		problems.add(notKnown, "the recovery's start LRSN is unknown: the BSDS of %s has no LRSN for %s", b.QueueManager, b.Start)
 		return
 	}
-	r.from, r.counts = from.Earliest, true
-	for _, name := range j.needed(s) {
-		read := j.read(name, from)
+	r.from, r.hasBytes = from.Earliest, true
+	for _, name := range rc.neededMembers(s) {
+		read := rc.checkLog(name, from)
 		r.reads = append(r.reads, read)
 		r.bytes += read.bytes
-		r.counts = r.counts && read.counted
+		r.hasBytes = r.hasBytes && read.hasBytes
 		r.risks = append(r.risks, read.risks...)
 		state := read.state
 		if state == no && !b.Needs(name) {
-			state = notKnown // LOGS does not name it, but it is connected (trap 37)
+			state = notKnown // connected to the structure but not listed in LOGS, so possibly not needed
 		}
 		if state != yes {
-			d.say(state, "the log of %s: %s", name, read.why)
+			problems.add(state, "the log of %s: %s", name, read.reason)
 		}
 	}
-	r.takes = time.Duration(float64(r.bytes) / float64(max(j.limits.rate, 1)) * float64(time.Second))
+	r.duration = time.Duration(float64(r.bytes) / float64(max(rc.options.rate, 1)) * float64(time.Second))
 }
 
-// recorded holds the backup against the repository: by its row RECOVER finds it
-// (CSQE109E). What the member shows comes from there too, but a table that was
-// put back to an older state shows an older one (trap 14).
-func (j *judge) recorded(d *doubts, s zos.Structure) {
-	if !j.group.HasRepository {
-		d.say(notKnown, "%s was not read", zos.BackupTable)
+// checkBackupTable compares the backup with the Db2 table in which RECOVER looks it up
+// (CSQE109E). DISPLAY CFSTATUS reads the same table, but a restored table shows an older
+// backup.
+func (rc *readinessChecker) checkBackupTable(problems *problemList, s zos.Structure) {
+	if !rc.group.HasRepository {
+		problems.add(notKnown, "%s was not read", zos.BackupTable)
 		return
 	}
-	rows := j.rows[s.Name]
+	rows := rc.rows[s.Name]
 	if len(rows) == 0 {
-		d.say(no, "%s has no row of it: RECOVER finds no backup (CSQE109E)", zos.BackupTable)
+		problems.add(no, "%s has no row for it, so RECOVER would find no backup (CSQE109E)", zos.BackupTable)
 		return
 	}
 	same := func(row zos.BackupRow) bool {
@@ -230,15 +228,14 @@ func (j *judge) recorded(d *doubts, s zos.Structure) {
 	}
 	newest := slices.MaxFunc(rows, func(a, b zos.BackupRow) int { return a.At.Compare(b.At.Time) })
 	if at := slices.IndexFunc(rows, same); at < 0 || rows[at].At.Before(newest.At.Time) {
-		d.say(notKnown, "%s shows another backup than the group does: %s of %s", zos.BackupTable, newest.End, newest.QueueManager)
+		problems.add(notKnown, "%s shows a different backup than the group: %s on %s", zos.BackupTable, newest.End, newest.QueueManager)
 	}
 }
 
-// needed names the members whose logs a recovery reads: those of LOGS, the one
-// that took the backup, and every other that ever connected: one that only gets
-// messages writes to its log as well (trap 37, case 42). Where LOGS names nobody
-// it is all of them.
-func (j *judge) needed(s zos.Structure) []string {
+// neededMembers returns the members whose logs a recovery reads: those in LOGS, the one
+// that took the backup, and any other that has connected, since getting messages also
+// writes log records. If LOGS is empty, it returns all members.
+func (rc *readinessChecker) neededMembers(s zos.Structure) []string {
 	names := append([]string{s.Backup.QueueManager}, s.Backup.Logs...)
 	for _, c := range s.Connections {
 		if c.Status == zos.Active || c.Status == zos.Failed {
@@ -246,7 +243,7 @@ func (j *judge) needed(s zos.Structure) []string {
 		}
 	}
 	if len(s.Backup.Logs) == 0 {
-		for _, m := range j.group.Members {
+		for _, m := range rc.group.Members {
 			names = append(names, m.Name)
 		}
 	}
@@ -254,40 +251,40 @@ func (j *judge) needed(s zos.Structure) []string {
 	return slices.Compact(names)
 }
 
-// whole sums up: the group can be recovered when each of its structures can.
-func (v view) whole() (answer, string) {
-	whole := yes
+// groupReadiness combines the readiness of all structures.
+func (pl planner) groupReadiness() (answer, string) {
+	overall := yes
 	var names [yes][]string
-	for _, s := range v.group.Structures {
-		r, ok := v.ready[s.Name]
+	for _, s := range pl.group.Structures {
+		r, ok := pl.readiness[s.Name]
 		if !ok {
 			continue
 		}
 		if r.answer != yes {
 			names[r.answer] = append(names[r.answer], s.Name)
 		}
-		whole = min(whole, r.answer)
+		overall = min(overall, r.answer)
 	}
 	var parts []string
 	if len(names[no]) > 0 {
 		parts = append(parts, "RECOVER would fail for "+strings.Join(names[no], ", "))
 	}
 	if len(names[notKnown]) > 0 {
-		parts = append(parts, "not known for "+strings.Join(names[notKnown], ", "))
+		parts = append(parts, "unknown for "+strings.Join(names[notKnown], ", "))
 	}
 	switch {
-	case !v.defined():
-		return min(whole, notKnown), "which structures there are is not known"
-	case len(v.ready) == 0:
-		return no, "no structure of the group is defined so that it can be recovered"
+	case !pl.hasDefinitions():
+		return min(overall, notKnown), "the structure definitions are unknown"
+	case len(pl.readiness) == 0:
+		return no, "no structure is defined as recoverable"
 	case len(parts) == 0:
-		return whole, "all that RECOVER reads is there"
+		return overall, "everything that RECOVER needs is available"
 	}
-	return whole, strings.Join(parts, "; ")
+	return overall, strings.Join(parts, "; ")
 }
 
-// defined tells whether the definitions of the structures were read. Every group
-// has its administration structure, and none is without another.
-func (v view) defined() bool {
-	return slices.ContainsFunc(v.group.Structures, func(s zos.Structure) bool { return s.Defined.Known })
+// hasDefinitions reports whether the structure definitions were read. Every group has at
+// least one structure besides the administration structure.
+func (pl planner) hasDefinitions() bool {
+	return slices.ContainsFunc(pl.group.Structures, func(s zos.Structure) bool { return s.Defined.Known })
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// aged puts the backup of the first structure into the third newest archive, some
-// hours back, so that archives are needed.
-func aged(g *zos.Group) *zos.Structure {
+// moveBackupToArchive moves the first structure's backup into the sixth-newest archive
+// log, so that recovery needs archive logs.
+func moveBackupToArchive(g *zos.Group) *zos.Structure {
 	s := &g.Structures[0]
-	taker, _ := g.Member(s.Backup.QueueManager)
-	log := taker.BSDS.Archive[0][len(taker.BSDS.Archive[0])-6]
+	member, _ := g.Member(s.Backup.QueueManager)
+	log := member.BSDS.Archive[0][len(member.BSDS.Archive[0])-6]
 	s.Backup.Start, s.Backup.End = log.Start, log.Start
 	for i := range g.Repository {
 		if g.Repository[i].Structure == s.Name {
@@ -30,10 +30,10 @@ func aged(g *zos.Group) *zos.Structure {
 	return s
 }
 
-// uncatalogue takes an archive of both copies out of the catalog of a member.
-func uncatalogue(m *zos.Member, back int) {
+// uncatalogue removes both copies of a member's nth-newest archive log from the catalog.
+func uncatalogue(m *zos.Member, n int) {
 	for c := range bsds.Copies {
-		name := m.BSDS.Archive[c][len(m.BSDS.Archive[c])-back].DataSet
+		name := m.BSDS.Archive[c][len(m.BSDS.Archive[c])-n].DataSet
 		m.Archives.Missing = append(m.Archives.Missing, name)
 		var left []idcams.NonVSAM
 		for _, e := range m.Archives.NonVSAM {
@@ -45,39 +45,40 @@ func uncatalogue(m *zos.Member, back int) {
 	}
 }
 
-// What makes a recovery fail, or leaves it not known whether it would.
 func TestReadiness(t *testing.T) {
 	tests := map[string]struct {
 		change func(*zos.Group, *zos.Structure)
 		want   answer
 		reason string
 	}{
-		"all is there":         {func(*zos.Group, *zos.Structure) {}, yes, ""},
-		"never backed up":      {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }, no, "never backed up"},
-		"the backup not told":  {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{} }, notKnown, "not known"},
-		"being recovered":      {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InRecover }, no, "CSQE101I"},
-		"the level not told":   {func(_ *zos.Group, s *zos.Structure) { s.Defined.Level = zos.Number{} }, notKnown, "CFLEVEL"},
-		"no row of it":         {func(g *zos.Group, s *zos.Structure) { g.Repository = g.Repository[1:] }, no, "CSQE109E"},
-		"another row":          {func(g *zos.Group, s *zos.Structure) { g.Repository[0].QueueManager = "QMA1" }, notKnown, "another backup"},
-		"no table":             {func(g *zos.Group, s *zos.Structure) { g.Repository, g.HasRepository = nil, false }, notKnown, "was not read"},
-		"Db2 has ended":        {func(g *zos.Group, _ *zos.Structure) { each(g, func(m *zos.Member) { m.DB2Connection = "PENDING" }) }, no, "00C50006"},
-		"nobody tells of Db2":  {func(g *zos.Group, _ *zos.Structure) { each(g, func(m *zos.Member) { m.DB2Connection = "" }) }, notKnown, "Db2"},
-		"a BSDS is missing":    {func(g *zos.Group, _ *zos.Structure) { g.Members[0].BSDS = nil }, notKnown, "QMA1"},
-		"the taker's BSDS":     {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, notKnown, "QMBK"},
-		"a member has left":    {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, notKnown, "no such member"},
-		"both copies are gone": {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
-		"gone, and not needed": {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
-		"being backed up":      {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, notKnown, "CSQE101I"},
-		"its state is unknown": {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
-		"CSQ_ADMIN has failed": {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
-		"an answer is torn": {func(g *zos.Group, _ *zos.Structure) {
+		"healthy":                    {func(*zos.Group, *zos.Structure) {}, yes, ""},
+		"never backed up":            {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }, no, "never backed up"},
+		"backup not reported":        {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{} }, notKnown, "last backup is unknown"},
+		"being recovered":            {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InRecover }, no, "CSQE101I"},
+		"CFLEVEL not reported":       {func(_ *zos.Group, s *zos.Structure) { s.Defined.Level = zos.Number{} }, notKnown, "CFLEVEL"},
+		"no row in the backup table": {func(g *zos.Group, s *zos.Structure) { g.Repository = g.Repository[1:] }, no, "CSQE109E"},
+		"another row":                {func(g *zos.Group, s *zos.Structure) { g.Repository[0].QueueManager = "QMA1" }, notKnown, "a different backup"},
+		"no table":                   {func(g *zos.Group, s *zos.Structure) { g.Repository, g.HasRepository = nil, false }, notKnown, "was not read"},
+		"Db2 has ended": {func(g *zos.Group, _ *zos.Structure) {
+			forEachMember(g, func(m *zos.Member) { m.DB2Connection = "PENDING" })
+		}, no, "00C50006"},
+		"Db2 status not reported":      {func(g *zos.Group, _ *zos.Structure) { forEachMember(g, func(m *zos.Member) { m.DB2Connection = "" }) }, notKnown, "Db2"},
+		"a BSDS is missing":            {func(g *zos.Group, _ *zos.Structure) { g.Members[0].BSDS = nil }, notKnown, "QMA1"},
+		"backup member's BSDS missing": {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, notKnown, "QMBK"},
+		"a member has left":            {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, notKnown, "no longer in the group"},
+		"both copies are gone":         {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
+		"gone, and not needed":         {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
+		"being backed up":              {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, notKnown, "CSQE101I"},
+		"its state is unknown":         {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
+		"CSQ_ADMIN has failed":         {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
+		"unreadable response": {func(g *zos.Group, _ *zos.Structure) {
 			g.Open = append(g.Open, finding.New(finding.FactsUnreadable, "it is shown twice"))
 		}, notKnown, "shown twice"},
-		"an image that is not written": {func(g *zos.Group, s *zos.Structure) {
+		"image beyond the end of the log": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.End, _ = g.Members[2].Log.Latest.Add(1 << 20)
 			g.Repository[0].End = s.Backup.End
 		}, notKnown, "after the latest RBA"},
-		"the archives were made later": {func(g *zos.Group, _ *zos.Structure) {
+		"catalog entries are newer than the logs": {func(g *zos.Group, _ *zos.Structure) {
 			for i := range g.Members[2].Archives.NonVSAM {
 				g.Members[2].Archives.NonVSAM[i].Creation = g.Observed.Add(12 * day)
 			}
@@ -93,11 +94,11 @@ func TestReadiness(t *testing.T) {
 			g.Members[0].Usage.Structures.From = logs[len(logs)-6].EndLRSN
 			uncatalogue(&g.Members[2], 7)
 		}, notKnown, "not catalogued"},
-		"a newer row beside its own": {func(g *zos.Group, _ *zos.Structure) {
+		"newer row in the backup table": {func(g *zos.Group, _ *zos.Structure) {
 			row := g.Repository[0]
 			row.QueueManager, row.At.Time = "QMA1", row.At.Add(time.Minute)
 			g.Repository = append(g.Repository, row)
-		}, notKnown, "another backup"},
+		}, notKnown, "a different backup"},
 		"never catalogued": {func(g *zos.Group, _ *zos.Structure) {
 			uncatalogue(&g.Members[2], 5)
 			for c := range bsds.Copies {
@@ -105,7 +106,7 @@ func TestReadiness(t *testing.T) {
 				logs[len(logs)-5].Catalogued = bsds.No
 			}
 		}, notKnown, "catalog does not show"},
-		"of another that LOGS does not name": {func(g *zos.Group, s *zos.Structure) {
+		"gap on a member not listed in LOGS": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.Logs = []string{"QMBK"}
 			uncatalogue(&g.Members[0], 4)
 		}, notKnown, "QMA1"},
@@ -125,43 +126,43 @@ func TestReadiness(t *testing.T) {
 			end := currentLog(g.Members[0].BSDS).End
 			g.Members[0].Log.Latest, _ = end.Add(1 << 20)
 		}, notKnown, "ends before that"},
-		"no clock": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, notKnown, "how old"},
+		"no clock": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, notKnown, "age of its backup"},
 		"a backup in the future": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.EndedAt = mq.Stamp{Time: s.Backup.EndedAt.Add(day)}
-		}, notKnown, "how old"},
-		"addresses of another width": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, notKnown, ""},
+		}, notKnown, "age of its backup"},
+		"no start RBA": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, notKnown, ""},
 		"a member that never used it": {func(g *zos.Group, s *zos.Structure) {
 			s.Connections[0].Status = zos.None
 			s.Backup.Logs = []string{"QMBK"}
 		}, yes, ""},
-		"LOGS is blank: it is all":     {func(g *zos.Group, s *zos.Structure) { s.Backup.Logs, s.Connections = nil, nil; g.Members[0].BSDS = nil }, notKnown, "QMA1"},
-		"the log that is written next": {func(g *zos.Group, s *zos.Structure) { g.Members[1].BSDS.HighestWritten = zos.Position{} }, yes, ""},
+		"blank LOGS means all members": {func(g *zos.Group, s *zos.Structure) { s.Backup.Logs, s.Connections = nil, nil; g.Members[0].BSDS = nil }, notKnown, "QMA1"},
+		"no highest written RBA":       {func(g *zos.Group, s *zos.Structure) { g.Members[1].BSDS.HighestWritten = zos.Position{} }, yes, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g := made()
-			s := aged(&g)
+			g := newGroup()
+			s := moveBackupToArchive(&g)
 			test.change(&g, s)
-			v := viewOf(t, &g, nil)
-			r := v.ready[s.Name]
+			pl := plannerFor(t, &g, nil)
+			r := pl.readiness[s.Name]
 			if r.answer != test.want || !strings.Contains(strings.Join(r.reasons, "; "), test.reason) {
 				t.Errorf("%s %v, want %s %q", r.answer, r.reasons, test.want, test.reason)
 			}
-			if whole, _ := v.whole(); whole > r.answer {
+			if whole, _ := pl.groupReadiness(); whole > r.answer {
 				t.Errorf("the group: %s", whole)
 			}
 		})
 	}
 }
 
-func each(g *zos.Group, do func(*zos.Member)) {
+func forEachMember(g *zos.Group, fn func(*zos.Member)) {
 	for i := range g.Members {
-		do(&g.Members[i])
+		fn(&g.Members[i])
 	}
 }
 
-// Archives that may be deleted before the next backup are told, as long as they are
-// in no other data set; that they are there now makes the answer a yes.
+// Needed archive logs that expire before the next backup are a risk, but the answer is
+// still yes.
 func TestExpiring(t *testing.T) {
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	expiring := func(g *zos.Group, day time.Time, never bool) {
@@ -178,38 +179,38 @@ func TestExpiring(t *testing.T) {
 		"today": {today, false, true}, "long ago": {today.AddDate(-1, 0, 0), false, true}, "tomorrow": {today.AddDate(0, 0, 1), false, false},
 		"none": {time.Time{}, false, false}, "never": {today, true, false},
 	} {
-		g := made()
-		s := aged(&g)
+		g := newGroup()
+		s := moveBackupToArchive(&g)
 		expiring(&g, test.day, test.never)
-		r := viewOf(t, &g, nil).ready[s.Name]
-		if r.answer != yes || strings.Contains(strings.Join(r.risks, "; "), "may be deleted") != test.risk {
+		r := plannerFor(t, &g, nil).readiness[s.Name]
+		if r.answer != yes || strings.Contains(strings.Join(r.risks, "; "), "expires on") != test.risk {
 			t.Errorf("%s: %s, risks %v", name, r.answer, r.risks)
 		}
 	}
-	g := made() // the images are in active logs: what expires is not needed
+	g := newGroup() // the images are in active logs, so the expiring logs are not needed
 	expiring(&g, today, false)
-	if r := viewOf(t, &g, nil).ready[g.Structures[0].Name]; len(r.risks) > 0 {
+	if r := plannerFor(t, &g, nil).readiness[g.Structures[0].Name]; len(r.risks) > 0 {
 		t.Errorf("%v", r.risks)
 	}
 }
 
-// The minutes are the log to be read by the rate of the task, rounded up.
-func TestMinutes(t *testing.T) {
-	g := made()
+// The duration is the log size divided by recovery_rate, rounded up to minutes.
+func TestRecoveryDuration(t *testing.T) {
+	g := newGroup()
 	name := g.Structures[0].Name
-	slow, quick := viewOf(t, &g, map[string]any{"recovery_rate": int64(1 << 20)}).ready[name], viewOf(t, &g, map[string]any{"recovery_rate": int64(10 << 20)}).ready[name]
-	if !slow.counts || slow.bytes <= 0 || slow.takes < 9*quick.takes || slow.takes > 11*quick.takes {
-		t.Errorf("%s and %s for %d bytes", slow.takes, quick.takes, slow.bytes)
+	slow, quick := plannerFor(t, &g, map[string]any{"recovery_rate": int64(1 << 20)}).readiness[name], plannerFor(t, &g, map[string]any{"recovery_rate": int64(10 << 20)}).readiness[name]
+	if !slow.hasBytes || slow.bytes <= 0 || slow.duration < 9*quick.duration || slow.duration > 11*quick.duration {
+		t.Errorf("%s and %s for %d bytes", slow.duration, quick.duration, slow.bytes)
 	}
 	for d, want := range map[time.Duration]string{0: "0", time.Second: "1", 60 * time.Second: "1", 61 * time.Second: "2"} {
-		if got := minutes(d); got != want {
+		if got := formatMinutes(d); got != want {
 			t.Errorf("%s: %s", d, got)
 		}
 	}
 }
 
-// In the hour that comes twice a backup is taken for the older of the two; without a
-// zone a stamp is read with the offset that the observation has.
+// An ambiguous timestamp at the end of daylight saving time counts as the earlier time.
+// Without a zone, the observation's offset is used.
 func TestClock(t *testing.T) {
 	at := func(text string) time.Time {
 		when, err := time.Parse(time.RFC3339, text)
@@ -232,6 +233,6 @@ func TestClock(t *testing.T) {
 		t.Error("an age without a clock")
 	}
 	if _, ok := newClock(now.Add(-2*time.Hour), "Europe/Berlin").age(stamp); ok {
-		t.Error("an age of the future")
+		t.Error("a timestamp in the future has an age")
 	}
 }

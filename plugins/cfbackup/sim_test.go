@@ -16,6 +16,7 @@ import (
 	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -46,7 +47,7 @@ func (g simGroup) must(err error) {
 	}
 }
 
-// Ask answers like a host without notes.
+// Query answers from the simulator, like an agent that has no notes.
 func (g simGroup) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language.OfHost() {
 		return mq.Answer{}, nil
@@ -76,9 +77,9 @@ func (g simGroup) mqsc(member, format string, args ...any) bool {
 
 func (g simGroup) plan(settings map[string]any) plugins.Plan {
 	g.t.Helper()
-	config, err := schema.New(Plugin{}.Describe().Schema, dedicated(settings))
+	config, err := schema.New(Plugin{}.Describe().Schema, withBackupMember(settings))
 	g.must(err)
-	plan, err := Plugin{}.Plan(g.t.Context(), plugins.Request{Target: g.Targets()[0], Config: config, Round: 1}, played{g})
+	plan, err := Plugin{}.Plan(g.t.Context(), plugins.Request{Target: g.Targets()[0], Config: config, Round: 1}, plantest.NewHost(g))
 	g.must(err)
 	return plan
 }
@@ -89,7 +90,7 @@ func (g simGroup) apply(plan plugins.Plan) {
 	for _, action := range plan.Actions {
 		g.mqsc(action.QueueManager, "%s", action.Command.Text)
 		g.advance(2 * time.Minute)
-		result, err := Plugin{}.Confirm(g.t.Context(), action, played{g})
+		result, err := Plugin{}.Confirm(g.t.Context(), action, plantest.NewHost(g))
 		if err != nil || result.State != plugins.Done {
 			g.t.Fatalf("%s: %+v, %v", action.Command.Text, result, err)
 		}
@@ -103,12 +104,12 @@ func TestBackupsResumeAfterBacklog(t *testing.T) {
 	g.fault("QSG1", "spike", "BACKLOG", "60", "128")
 	g.advance(5 * time.Minute)
 	g.apply(g.plan(nil))
-	if got := steps(g.plan(nil)); strings.Contains(got, "(APP1)") {
+	if got := formatCommands(g.plan(nil)); strings.Contains(got, "(APP1)") {
 		t.Errorf("a 7 MiB image was planned for 6 MiB of active logs: %s", got)
 	}
 	g.fault("QSG1", "drain", "BACKLOG")
-	if plan := g.plan(nil); !strings.Contains(steps(plan), "(APP1)") {
-		t.Errorf("the drained structure is not backed up:\n%s", shown(plan))
+	if plan := g.plan(nil); !strings.Contains(formatCommands(plan), "(APP1)") {
+		t.Errorf("the drained structure is not backed up:\n%s", dumpPlan(plan))
 	}
 }
 
@@ -189,7 +190,7 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 			g.removeArchives(r)
 			plan := g.plan(nil)
 			for _, name := range simStructures {
-				report := object(t, plan, kindStructure, name)
+				report := findObject(t, plan, kindStructure, name)
 				g.fault("QSG1", "fail-structure", name)
 				got := outcome{report.Verdict, g.mqsc("QMBK", "RECOVER CFSTRUCT(%s)", name)}
 				count[got]++
@@ -218,7 +219,7 @@ func TestDisabledDataSetIsNotReady(t *testing.T) {
 	g.apply(g.plan(nil))
 	g.mqsc("QM01", "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(DISABLED)")
 	g.fault("QSG1", "fail-structure", "APP1")
-	if text := shown(g.plan(nil)); g.mqsc("QMBK", "RECOVER CFSTRUCT(APP1)") || !strings.Contains(text, "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(ENABLED)") {
+	if text := dumpPlan(g.plan(nil)); g.mqsc("QMBK", "RECOVER CFSTRUCT(APP1)") || !strings.Contains(text, "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(ENABLED)") {
 		t.Errorf("RECOVER succeeded, or the plan does not say why it fails:\n%s", text)
 	}
 }

@@ -3,6 +3,8 @@ package cfbackup
 import (
 	"fmt"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -11,100 +13,100 @@ import (
 
 const megabyte = 1 << 20
 
-// image is how much log a backup will write.
-type image struct {
-	bytes int64
-	by    string // how that is known
-	known bool
+// imageSize estimates how much log a backup writes.
+type imageSize struct {
+	bytes  int64
+	source string // basis of the estimate
+	known  bool
 }
 
-// String says it for people.
-func (i image) String() string {
+func (i imageSize) String() string {
 	if !i.known {
 		return "not known"
 	}
-	return recoverypoint.SizeUp(i.bytes) + " (" + i.by + ")"
+	return recoverypoint.BytesRoundedUp(i.bytes) + " (" + i.source + ")"
 }
 
-// imageOf estimates the image of a structure. It is the size of the last backup
+// estimateImage estimates a structure's image. It uses the size of the last backup
 // (BKUPSIZE, truncated to megabytes), unless the structure now holds less. Otherwise one
 // backup of a backlog that exceeds the active logs would block all later backups.
-func imageOf(g *zos.Group, s zos.Structure) image {
+func estimateImage(g *zos.Group, s zos.Structure) imageSize {
 	b := s.Backup
 	if !b.Taken() || !b.SizeMB.Known || b.SizeMB.Value < 0 || b.SizeMB.Value >= 1<<40 {
-		return contentOf(g, s)
+		return contentSize(g, s)
 	}
-	last := image{(b.SizeMB.Value + 1) * megabyte, "as BKUPSIZE of the last", true}
+	last := imageSize{(b.SizeMB.Value + 1) * megabyte, "from the last BKUPSIZE", true}
 	if b.SizeMB.Value == 0 && b.Start.Before(b.End) && b.End.Value()-b.Start.Value() < megabyte {
-		return image{int64(b.End.Value()-b.Start.Value()) + 1, "as the RBA range of the last", true} //nolint:gosec // below 1 MB
+		return imageSize{int64(b.End.Value()-b.Start.Value()) + 1, "from the last backup's RBA range", true} //nolint:gosec // below 1 MB
 	}
 	s.SizeUsed.Value++ // SIZEUSED is truncated
-	if now := contentOf(g, s); now.known && now.bytes < last.bytes-megabyte && offloadMeasured(g, s) {
+	if now := contentSize(g, s); now.known && now.bytes < last.bytes-megabyte && offloadMeasured(g, s) {
 		return now
 	}
 	return last
 }
 
-// offloadMeasured reports whether contentOf includes all offloaded messages.
+// offloadMeasured reports whether contentSize includes all offloaded messages.
 func offloadMeasured(g *zos.Group, s zos.Structure) bool {
 	if s.OffloadUse != "SMDS" {
 		return s.OffloadUse == "NONE"
 	}
 	measured := false
-	for _, d := range g.DataSets {
-		if d.Structure != s.Name {
+	for _, problems := range g.DataSets {
+		if problems.Structure != s.Name {
 			continue
 		}
-		if measured = d.Usage.Used.Known; !measured {
+		if measured = problems.Usage.Used.Known; !measured {
 			break
 		}
 	}
 	return measured && s.Defined.DSBlock.Known
 }
 
-// contentOf gives what is used of a structure, with what lies in its data sets, and a
-// tenth more: that counts nonpersistent messages too, which no image holds.
-func contentOf(g *zos.Group, s zos.Structure) image {
+// contentSize returns the space used in a structure and its data sets, plus 10%. It
+// includes nonpersistent messages, which an image does not.
+func contentSize(g *zos.Group, s zos.Structure) imageSize {
 	if !s.SizeMaxKB.Known || s.SizeMaxKB.Value < 0 || s.SizeMaxKB.Value > 1<<40 {
-		return image{}
+		return imageSize{}
 	}
-	bytes, by := s.SizeMaxKB.Value<<10, "as SIZEMAX: how much is used is not known"
+	bytes, source := s.SizeMaxKB.Value<<10, "from SIZEMAX; usage is unknown"
 	if s.SizeUsed.Known && s.SizeUsed.Value >= 0 && s.SizeUsed.Value <= 100 {
-		bytes, by = bytes/100*s.SizeUsed.Value, "by SIZEUSED"
+		bytes, source = bytes/100*s.SizeUsed.Value, "from SIZEUSED"
 	}
-	for _, d := range g.DataSets {
+	for _, problems := range g.DataSets {
 		block := s.Defined.DSBlock
-		if d.Structure == s.Name && d.Usage.Used.Known && block.Known {
-			bytes += max(d.Usage.Used.Value, 0) * block.Value
+		if problems.Structure == s.Name && problems.Usage.Used.Known && block.Known {
+			bytes += max(problems.Usage.Used.Value, 0) * block.Value
 		}
 	}
-	return image{bytes + bytes/10, by, true}
+	return imageSize{bytes + bytes/10, source, true}
 }
 
-// backlogFindings names the images that are expected to fit and need not: the last one
-// knows nothing of a backlog that has built up since. An image holds no more than the
-// structure does; and what it has beyond the last one was logged since, being persistent.
-func (v view) backlogFindings(c choice) []finding.Finding {
+// backlogFindings warns of images that are expected to fit but may not, because a backlog
+// has built up since the last backup. An image is bounded by the structure's content, and
+// by the last image plus the log written since.
+func (pl planner) backlogFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
-	for _, p := range c.structures {
-		if p.course != backUp {
+	for _, p := range sched.structures {
+		if p.disposition != backUp {
 			continue
 		}
-		most := contentOf(v.group, p.structure).bytes
-		if r := v.ready[p.structure.Name]; r.counts {
-			most = min(most, p.image.bytes+r.bytes)
+		upperBound := contentSize(pl.group, p.structure).bytes
+		if r := pl.readiness[p.structure.Name]; r.hasBytes {
+			upperBound = min(upperBound, p.image.bytes+r.bytes)
 		}
-		if room := c.place(p.member).ring; most > room.free && p.image.bytes <= room.free {
-			found = append(found, v.say(finding.ImageMayNotFit, "%s: its image is expected to be %s, and may be %s by what it holds now; the active logs of %s have room for %s",
-				p.structure.Name, p.image, recoverypoint.SizeUp(most), p.member, room))
+		if space := sched.candidate(p.member).space; upperBound > space.free && p.image.bytes <= space.free {
+			found = append(found, pl.newFinding(finding.ImageMayNotFit, "%s: its image is estimated at %s but could reach %s, given "+
+				"its current content; free active log space on %s is %s",
+				p.structure.Name, p.image, recoverypoint.BytesRoundedUp(upperBound), p.member, space))
 		}
 	}
 	return found
 }
 
-// activeLogs gives how many active logs one copy has, and how many of them are not
-// archived yet. Whether DISPLAY LOG counts those of both copies is not documented; the
-// BSDS tells. Where it does, each that waits may be of the same copy.
+// activeLogs returns the number of active logs per copy and the number awaiting offload.
+// IBM does not document whether DISPLAY LOG counts both copies, so the total is capped by
+// the BSDS. All waiting logs are assumed to belong to the same copy.
 func activeLogs(m *zos.Member) (total, waiting int64) {
 	total = m.Log.Total.Value
 	if m.BSDS != nil && len(m.BSDS.Active[0]) > 0 {
@@ -113,37 +115,35 @@ func activeLogs(m *zos.Member) (total, waiting int64) {
 	return total, m.Log.ToOffload.Value
 }
 
-// onLastLog tells whether a member may have no active log to switch to.
+// onLastLog reports whether a member may have no free active log to switch to.
 func onLastLog(m *zos.Member) bool {
 	total, waiting := activeLogs(m)
 	return m.Log.Total.Known && m.Log.ToOffload.Known && waiting >= total-1
 }
 
-// ring is the room in the active logs of a member.
-type ring struct {
-	free  int64 // bytes until the last data set is full, if nothing is offloaded meanwhile
+// logSpace is the space in a member's active logs.
+type logSpace struct {
+	free  int64 // bytes that can be written without an offload
 	size  int64 // of all data sets
 	known bool
 }
 
-// String says it for people.
-func (r ring) String() string {
+func (r logSpace) String() string {
 	if !r.known {
 		return "not known"
 	}
-	return fmt.Sprintf("%s of %s", recoverypoint.SizeDown(r.free), recoverypoint.SizeDown(r.size))
+	return fmt.Sprintf("%s of %s", humanize.Bytes(r.free), humanize.Bytes(r.size))
 }
 
-// ringOf gives the room: the data sets that are offloaded, and the rest of the one
-// that is being written. The last one that is free counts half: from 5 per cent of
-// it on the queue manager warns (CSQJ110E), and where it ends all work stops
-// (CSQJ111A).
-func ringOf(m *zos.Member) ring {
+// activeLogSpace adds up the offloaded data sets and the rest of the current one, less
+// half a data set as a reserve. The queue manager warns when its last data set is 5% full
+// (CSQJ110E) and stops when it is full (CSQJ111A).
+func activeLogSpace(m *zos.Member) logSpace {
 	log := m.Log
 	if m.BSDS == nil || !log.Known || !log.Total.Known || !log.ToOffload.Known || len(log.Copies) == 0 {
-		return ring{}
+		return logSpace{}
 	}
-	var each int64 // the smallest data set: a new one has no size yet
+	var logSize int64 // of the smallest data set; unused ones show no size
 	for _, active := range m.BSDS.Active[0] {
 		if active.Status == bsds.New || active.Start.Zero() && active.End.Zero() {
 			continue
@@ -151,21 +151,21 @@ func ringOf(m *zos.Member) ring {
 		if order, ok := active.Start.Compare(active.End); !ok || order > 0 {
 			continue
 		}
-		if bytes := int64(min(active.End.Value()-active.Start.Value(), 1<<50)) + 1; !active.Truncated && (each == 0 || bytes < each) { //nolint:gosec // bounded
-			each = bytes
+		if bytes := int64(min(active.End.Value()-active.Start.Value(), 1<<50)) + 1; !active.Truncated && (logSize == 0 || bytes < logSize) { //nolint:gosec // bounded
+			logSize = bytes
 		}
 	}
-	if each == 0 || log.Total.Value < 1 || log.Total.Value > 1000 {
-		return ring{}
+	if logSize == 0 || log.Total.Value < 1 || log.Total.Value > 1000 {
+		return logSpace{}
 	}
 	var full int64
 	for _, c := range log.Copies {
 		if !c.Full.Known {
-			return ring{}
+			return logSpace{}
 		}
 		full = max(full, c.Full.Value)
 	}
 	total, waiting := activeLogs(m)
-	free := max(total-1-waiting, 0)*each + max(100-full, 0)*(each/100) - each/2
-	return ring{max(free, 0), total * each, true}
+	free := max(total-1-waiting, 0)*logSize + max(100-full, 0)*(logSize/100) - logSize/2
+	return logSpace{max(free, 0), total * logSize, true}
 }

@@ -11,27 +11,26 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// before is what the journal was like when images were planned. It travels in
-// the items of the action.
-type before struct {
-	journal  recovery.SegmentID // library and name
-	receiver recovery.SegmentID // that was attached
-	since    string             // when it was, as [recovery.Segment] has it
-	zone     string             // of the target; empty: not known
+// imageBaseline records the attached receiver at the time media images were planned. It
+// is stored in the action's Items, so that Confirm can tell what has changed since.
+type imageBaseline struct {
+	journal    recovery.SegmentID // library and name
+	receiver   recovery.SegmentID // the attached receiver
+	attachedAt string             // its attach time, as in [recovery.Segment].Opened
+	zone       string             // time zone of the target; empty if unknown
 }
 
-// stateBefore notes what is attached now.
-func stateBefore(facts ibmi.JournalFacts, target mq.Target) before {
-	b := before{journal: recovery.SegmentID{Library: facts.Journal.Library, Name: facts.Journal.Name}, zone: target.Zone}
+func newBaseline(facts ibmi.JournalFacts, target mq.Target) imageBaseline {
+	b := imageBaseline{journal: recovery.SegmentID{Library: facts.Journal.Library, Name: facts.Journal.Name}, zone: target.Zone}
 	for _, s := range facts.Inventory.Segments {
 		if s.State == recovery.Current {
-			b.receiver, b.since = s.ID, s.Opened
+			b.receiver, b.attachedAt = s.ID, s.Opened
 		}
 	}
 	return b
 }
 
-// The words that the items begin with.
+// Keys of the action's items.
 const (
 	itemJournal  = "journal"
 	itemAttached = "attached"
@@ -39,30 +38,29 @@ const (
 	itemZone     = "zone"
 )
 
-// items writes it, a word and its value each.
-func (b before) items() []string {
-	return recoverypoint.Items(itemJournal, b.journal.String(), itemAttached, b.receiver.String(), itemSince, b.since, itemZone, b.zone)
+func (b imageBaseline) items() []string {
+	return recoverypoint.EncodeItems(itemJournal, b.journal.String(), itemAttached, b.receiver.String(), itemSince, b.attachedAt, itemZone, b.zone)
 }
 
-// readBefore reads what items has written. Words that it does not know are
-// passed over; one that is missing is an error.
-func readBefore(items []string) (before, error) {
-	values := recoverypoint.ReadItems(items)
-	b := before{since: values[itemSince], zone: values[itemZone]}
+// parseBaseline is the inverse of [imageBaseline.items]. Unknown keys are ignored; a
+// missing key is an error.
+func parseBaseline(items []string) (imageBaseline, error) {
+	values := recoverypoint.DecodeItems(items)
+	b := imageBaseline{attachedAt: values[itemSince], zone: values[itemZone]}
 	var errJournal, errReceiver error
-	b.journal, errJournal = readID(values[itemJournal])
-	b.receiver, errReceiver = readID(values[itemAttached])
-	since, errSince := mq.ParseStamp(b.since)
+	b.journal, errJournal = parseSegmentID(values[itemJournal])
+	b.receiver, errReceiver = parseSegmentID(values[itemAttached])
+	since, errSince := mq.ParseStamp(b.attachedAt)
 	if errSince == nil && since.IsZero() {
-		errSince = errors.New("it does not say since when the receiver was attached")
+		errSince = errors.New("the receiver's attach time is missing")
 	}
 	if err := errors.Join(errJournal, errReceiver, errSince); err != nil {
-		return before{}, fmt.Errorf("reading what was attached when it was planned: %w", err)
+		return imageBaseline{}, fmt.Errorf("parsing the journal state recorded in the action: %w", err)
 	}
 	return b, nil
 }
 
-func readID(text string) (recovery.SegmentID, error) {
+func parseSegmentID(text string) (recovery.SegmentID, error) {
 	library, name, ok := strings.Cut(text, "/")
 	if !ok || library == "" || name == "" {
 		return recovery.SegmentID{}, fmt.Errorf("%q is not LIBRARY/NAME", text)
@@ -70,22 +68,21 @@ func readID(text string) (recovery.SegmentID, error) {
 	return recovery.SegmentID{Library: library, Name: name}, nil
 }
 
-// target gives the queue manager to be looked at again.
-func (b before) target(queueManager string) mq.Target {
+func (b imageBaseline) target(queueManager string) mq.Target {
 	return mq.Target{Name: queueManager, Platform: mq.IBMi, Library: b.journal.Library, Zone: b.zone}
 }
 
-// passed tells whether a place lies behind the receiver that was attached: by
-// the order of the chain, or by the times where that receiver has gone since.
-func (b before) passed(inventory recovery.Inventory, at recovery.Position) bool {
-	was, _ := mq.ParseStamp(b.since)
+// precedes reports whether the baseline receiver precedes a position in the chain. If
+// that receiver has been deleted since, attach times are compared instead.
+func (b imageBaseline) precedes(inventory recovery.Inventory, at recovery.Position) bool {
+	attachedAt, _ := mq.ParseStamp(b.attachedAt)
 	later := false
 	for _, s := range inventory.Segments {
-		if s.ID.Library == b.receiver.Library && s.ID.Name == b.receiver.Name && s.Opened == b.since {
+		if s.ID.Library == b.receiver.Library && s.ID.Name == b.receiver.Name && s.Opened == b.attachedAt {
 			return at > s.From
 		}
 		if opened, err := mq.ParseStamp(s.Opened); s.From == at && err == nil && s.State != recovery.Absent {
-			later = opened.Second().After(was.Second().Time)
+			later = opened.Second().After(attachedAt.Second().Time)
 		}
 	}
 	return later

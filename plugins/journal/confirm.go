@@ -12,51 +12,51 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// Confirm tells whether a command of [Plugin.Plan] has done what it is for. It
-// works from the action alone: of a run that died nothing else is left. That a
-// command was accepted proves nothing (case 11):
+// Confirm reports whether a CHGJRN or RCDMQMIMG command planned by [Plugin.Plan] has
+// taken effect; that the system accepted it does not prove this. Confirm uses only the
+// action, because nothing else survives a crashed run. The result is:
 //
-//   - done: another receiver is attached (CHGJRN); the media point lies in a
-//     receiver that was attached after the plan was made (RCDMQMIMG);
-//   - failed: it has not, and the queue manager does not run;
-//   - unknown: the system can't be read;
-//   - pending otherwise: the job may still be at it.
+//   - done, if another receiver is attached (CHGJRN), or the media recovery point is in a
+//     receiver attached after planning (RCDMQMIMG);
+//   - failed, if that is not so and the queue manager is not running;
+//   - unknown, if the journal cannot be read;
+//   - pending otherwise: the job may still be running.
 //
-// An action that is not such a command is an error.
+// Any other action is an error.
 func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
 	command, err := cl.Parse(action.Command.Text)
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	if action.Kind != plugins.KindCommand || command.Name != "CHGJRN" && command.Name != "RCDMQMIMG" {
-		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is no command of this plugin", action.ID, action.Kind, command.Name)
+		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, command.Name)
 	}
-	was, err := readBefore(action.Items)
+	baseline, err := parseBaseline(action.Items)
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	facts, err := ibmi.ReadJournal(ctx, host, was.target(action.QueueManager))
+	facts, err := ibmi.ReadJournal(ctx, host, baseline.target(action.QueueManager))
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	shown := was.attached
+	check := baseline.checkNewReceiver
 	if command.Name == "RCDMQMIMG" {
-		shown = was.imaged
+		check = baseline.checkImages
 	}
-	result := seen(facts, shown)
+	result := commandResult(facts, check)
 	result.Action = action.ID
 	return result, nil
 }
 
-// harmless are critical findings that leave what is looked at here readable.
-var harmless = []finding.Code{finding.ManagerNotRunning, finding.RecoveryFailed, finding.NameClash}
+// ignorableCodes are critical findings that do not prevent confirmation.
+var ignorableCodes = []finding.Code{finding.ManagerNotRunning, finding.RecoveryFailed, finding.NameClash}
 
-// seen tells what became of a command, by a look that gives its evidence and
-// whether it shows.
-func seen(facts ibmi.JournalFacts, shown func(recovery.Inventory) (string, bool)) plugins.Result {
-	look := recoverypoint.Look{Open: facts.Inventory.Open, Stopped: finding.ManagerNotRunning, Harmless: harmless}
-	result := look.Became(func() (plugins.State, string) {
-		evidence, done := shown(facts.Inventory)
+// commandResult returns the result of a command. check returns the evidence and whether
+// the command has taken effect.
+func commandResult(facts ibmi.JournalFacts, check func(recovery.Inventory) (string, bool)) plugins.Result {
+	observation := recoverypoint.Observation{Findings: facts.Inventory.Open, Stopped: finding.ManagerNotRunning, Ignorable: ignorableCodes}
+	result := observation.Result(func() (plugins.State, string) {
+		evidence, done := check(facts.Inventory)
 		if !done {
 			return plugins.Pending, evidence
 		}
@@ -64,35 +64,34 @@ func seen(facts ibmi.JournalFacts, shown func(recovery.Inventory) (string, bool)
 	})
 	for _, f := range facts.Inventory.Open {
 		if result.State == plugins.Pending && (f.Code == finding.JournalingStopped || f.Code == finding.NameClash) {
-			result.Evidence += "; " + f.Text // why it takes so long
+			result.Evidence += "; " + f.Text // explains the delay
 		}
 	}
 	return result
 }
 
-// attached tells whether another receiver has been attached since.
-func (b before) attached(inventory recovery.Inventory) (string, bool) {
+func (b imageBaseline) checkNewReceiver(inventory recovery.Inventory) (string, bool) {
 	for _, s := range inventory.Segments {
 		if s.State == recovery.Current {
-			return fmt.Sprintf("%s is attached since %s", s.ID, s.Opened), b.passed(inventory, s.From)
+			return fmt.Sprintf("%s has been attached since %s", s.ID, s.Opened), b.precedes(inventory, s.From)
 		}
 	}
 	return "no receiver is attached", false
 }
 
-// imaged tells whether the media point lies in a receiver attached since: what
-// CHGJRN before it is for. A point that moved less far is not that of images of
-// all objects.
-func (b before) imaged(inventory recovery.Inventory) (string, bool) {
+// checkImages reports whether the media recovery point is in a receiver attached after
+// planning, which is the purpose of the preceding CHGJRN. If it has moved less far, not
+// all objects have a new image.
+func (b imageBaseline) checkImages(inventory recovery.Inventory) (string, bool) {
 	media, _, known := recoverypoint.Oldest(inventory, recovery.Media)
 	if !known {
-		return "the media point is not known", false
+		return "the media recovery point is unknown", false
 	}
 	at := media.From
 	for _, s := range inventory.Segments {
 		if s.ID.Name == media.Name {
-			at = max(at, s.From) // a tie makes it begin in the one before
+			at = max(at, s.From) // after a timestamp tie, From points to the previous receiver
 		}
 	}
-	return fmt.Sprintf("the media point is in %s (%s)", media.Name, media.Source), b.passed(inventory, at)
+	return fmt.Sprintf("the media recovery point is in %s (%s)", media.Name, media.Source), b.precedes(inventory, at)
 }

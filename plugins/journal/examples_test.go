@@ -1,36 +1,15 @@
 package journal
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// named writes a plan as runs of equal verdicts by whole names: after a
-// restore the last digits alone do not tell receivers apart (case 5).
-func named(plan plugins.Plan) string {
-	var runs []string
-	manager := plan.Decision.Managers[0]
-	for i := 0; i < len(manager.Verdicts); {
-		j := i
-		for j+1 < len(manager.Verdicts) && manager.Verdicts[j+1].Kind == manager.Verdicts[i].Kind {
-			j++
-		}
-		name := manager.Inventory.Segments[i].ID.Name
-		if j > i {
-			name += "-" + manager.Inventory.Segments[j].ID.Name
-		}
-		runs = append(runs, name+" "+manager.Verdicts[i].Kind.String())
-		i = j + 1
-	}
-	return strings.Join(runs, ", ")
-}
-
-// The transcripts of the folder examples, under the promises of the three
-// bundled policies: each has to show what its comments and its README say.
+// Under each of the three bundled policies, the transcripts in examples/ must give the
+// results that their comments and README describe.
 func TestExamples(t *testing.T) {
 	bundled := []recovery.Promise{
 		{Strategy: recovery.Conservative, MaxDeletes: 500, MaxPercent: 90},
@@ -93,13 +72,13 @@ func TestExamples(t *testing.T) {
 		},
 	}
 	for _, test := range tests {
-		for i, promise := range bundled {
-			t.Run(test.file+"/"+promise.Strategy.String(), func(t *testing.T) {
-				plan := planOn(t, "../../../examples/"+test.file, promise)
-				if got := named(plan); got != test.want[i] {
+		for i, rule := range bundled {
+			t.Run(test.file+"/"+rule.Strategy.String(), func(t *testing.T) {
+				plan := planFile(t, "../../../examples/"+test.file, rule)
+				if got := plantest.VerdictsByName(plan); got != test.want[i] {
 					t.Errorf("verdicts\n got %s\nwant %s", got, test.want[i])
 				}
-				if got := codes(plan); got != test.codes[i] {
+				if got := plantest.Codes(plan); got != test.codes[i] {
 					t.Errorf("findings\n got %s\nwant %s", got, test.codes[i])
 				}
 				critical := false

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// journalFindings says what the journal itself shows.
+// journalFindings returns findings about the journal's configuration and health.
 func journalFindings(facts ibmi.JournalFacts, request plugins.Request) []finding.Finding {
 	var found []finding.Finding
 	add := func(code finding.Code, format string, args ...any) {
@@ -32,9 +32,9 @@ func journalFindings(facts ibmi.JournalFacts, request plugins.Request) []finding
 	return found
 }
 
-// sequenceLimits are the numbers from which the system advises to reset
-// (CPF7019) and the maxima at which journaling stops, by the receiver size
-// option (reference, IBM i 1.4). The first is that of no option.
+// sequenceLimits lists, by receiver size option, the sequence number at which IBM i
+// advises a reset (CPF7019) and the maximum at which journaling stops. The first entry
+// applies if no option is set.
 var sequenceLimits = []struct {
 	options      []string // of RCVSIZOPT
 	advised, max uint64
@@ -44,9 +44,9 @@ var sequenceLimits = []struct {
 	{[]string{"MAXOPT3"}, 18446600000000000000, 18446744073709551600},
 }
 
-// sequenceNearEnd tells whether the newest receiver's sequence numbers near
-// their maximum or have reached it. Where the option is not known the number itself shows which
-// maxima it can't have.
+// sequenceNearEnd returns a warning if the newest receiver's sequence number is near or
+// at its maximum, and "" otherwise. If the size option is unknown, limits that the number
+// has already passed are ruled out.
 func sequenceNearEnd(facts ibmi.JournalFacts) string {
 	if len(facts.Receivers) == 0 {
 		return ""
@@ -64,7 +64,7 @@ func sequenceNearEnd(facts ibmi.JournalFacts) string {
 	case number <= limit.advised:
 		return ""
 	case number >= limit.max:
-		return fmt.Sprintf("sequence number %d in %s: journaling has stopped, since %d is the maximum", number, newest.ID, limit.max)
+		return fmt.Sprintf("sequence number %d in %s: journaling has stopped at the maximum of %d", number, newest.ID, limit.max)
 	}
-	return fmt.Sprintf("sequence number %d in %s, and journaling stops at %d", number, newest.ID, limit.max)
+	return fmt.Sprintf("sequence number %d in %s is near the maximum; journaling stops at %d", number, newest.ID, limit.max)
 }

@@ -1,8 +1,10 @@
-// Package journal prunes the journal receivers of IBM i queue managers. It
-// only plans: core/observe/ibmi reads the facts, core/recovery decides, and this
-// package turns verdicts into ordered actions and adds what a person should
-// know beside them. Where a task wants it, it plans media images too, which
-// move the media recovery point, and tells afterwards whether they did.
+// Package journal implements the plugin that prunes the journal receivers of IBM i queue
+// managers.
+//
+// The plugin only plans: core/observe/ibmi reads the journal, core/recovery decides which
+// receivers to keep, and this package turns the verdicts into ordered actions and adds
+// findings. If the task sets record_images, it also plans media images, which advance the
+// media recovery point, and confirms them afterwards.
 package journal
 
 import (
@@ -12,12 +14,13 @@ import (
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// Name is the plugin as tasks name it.
+// Name is the plugin's name in policies.
 const Name = "journal"
 
-// Plugin is the journal plugin. The zero value is ready.
+// Plugin is the journal plugin. The zero value is ready to use.
 type Plugin struct{ Version string }
 
 var (
@@ -25,23 +28,23 @@ var (
 	_ plugins.Confirmer = Plugin{}
 )
 
-// Describe says what the plugin needs and what it may plan.
+// Describe implements [plugins.Plugin].
 func (p Plugin) Describe() plugins.Description {
 	return plugins.Description{
 		Name:      Name,
 		Version:   p.Version,
-		Doc:       "Prunes the journal receivers of IBM i queue managers that no recovery needs.",
+		Doc:       "Prunes IBM i journal receivers that are no longer needed for recovery.",
 		Platforms: []mq.Platform{mq.IBMi},
 		Languages: []mq.Language{mq.SQL, mq.UsrSpc, mq.File, mq.MQSC, mq.Space, mq.Store, mq.HoldOn, mq.Note, mq.History},
 		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindDelete},
-		Schema:    settings(),
+		Schema:    configSchema(),
 	}
 }
 
-// Plan reads the journal of the target, decides, and orders what may go. Where
-// the task records media images, the first round of a run plans them before
-// the deletes, which do not wait for them, and asks to be planned again; what
-// the images let go is planned then, from facts read anew.
+// Plan reads the target's journal and plans which receivers to archive and delete. If the
+// task records media images, the first round plans them ahead of the deletes, which do
+// not wait for them, and requests a second round. That round reads the journal again and
+// plans the deletes that the images made possible.
 func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	host.Progress(0, 0, "reading the journal of "+request.Target.Name)
 	facts, err := ibmi.ReadJournal(ctx, host, request.Target)
@@ -51,15 +54,19 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	host.Log().Debug("journal read", "receivers", len(facts.Receivers), "open", len(facts.Inventory.Open))
 	facts.Inventory.Open = append(facts.Inventory.Open, journalFindings(facts, request)...)
 	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Promise)
-	images := planImages(ctx, facts, decision, request, host)
+	images := imagePlanner(ctx, facts, request, host).Plan(ctx, decision, request, host)
 	plan := plugins.Plan{
 		Decision: decision,
-		Actions:  append(images.actions, actions(decision.Managers[0], request)...),
-		Again:    len(images.actions) > 0,
+		Actions:  append(images.Actions, deleteActions(decision.Managers[0], request)...),
+		Again:    len(images.Actions) > 0,
 	}
 	plan.Findings = append(plan.Findings, facts.Inventory.Open...)
-	plan.Findings = append(plan.Findings, p.pointFindings(ctx, facts, decision.Managers[0], request, host)...)
-	plan.Findings = append(plan.Findings, images.findings...)
+	plan.Findings = append(plan.Findings, pointFindings(ctx, facts, decision.Managers[0], request, host)...)
+	plan.Findings = append(plan.Findings, images.Findings...)
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
+}
+
+func deleteActions(manager recovery.ManagerDecision, request plugins.Request) []plugins.Action {
+	return recoverypoint.ActionBuilder{Store: request.Store, Object: recovery.SegmentID.String}.Deletes(manager)
 }

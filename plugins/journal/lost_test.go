@@ -9,16 +9,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Receivers that are nowhere stand in the line once each, whoever names them
-// and how, and a restart reads no more than a rebuild from an older point
-// (case 4). The transcripts say what is in them.
+// A missing receiver is listed once, however many sources refer to it. A restart needs no
+// more missing receivers than media recovery from an older recovery point.
 func TestLostReceivers(t *testing.T) {
 	tests := []struct {
-		file             string
-		line             string
-		restart, rebuild int // receivers nowhere
-		notListed        int
-		lost             string // a part of the finding receiver-lost
+		file           string
+		verdicts       string
+		restart, media int // number of missing receivers needed
+		notListed      int
+		lost           string // substring of the receiver-lost finding
 	}{
 		{"case04_two.mqt", "AMQA000003 lost, AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 2, 2,
 			"at least 2 segments from LIBA/AMQA000003 to LIBA/AMQA000021 are needed by the"},
@@ -30,12 +29,12 @@ func TestLostReceivers(t *testing.T) {
 	for _, test := range tests {
 		for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive} {
 			t.Run(test.file+"/"+strategy.String(), func(t *testing.T) {
-				plan := planOn(t, test.file, recovery.Promise{Strategy: strategy, Unsaved: recovery.SaveUnsaved})
-				if got := lostLine(plan.Decision.Managers[0]); got != test.line {
-					t.Errorf("line\n got %s\nwant %s", got, test.line)
+				plan := planFile(t, test.file, recovery.Promise{Strategy: strategy, Unsaved: recovery.SaveUnsaved})
+				if got := formatLost(plan.Decision.Managers[0]); got != test.verdicts {
+					t.Errorf("verdicts\n got %s\nwant %s", got, test.verdicts)
 				}
 				outlook := plan.Decision.Managers[0].Outlook
-				want := fmt.Sprintf("restart 3 and %d, rebuild 3 and %d", test.restart, test.rebuild)
+				want := fmt.Sprintf("restart 3 and %d, rebuild 3 and %d", test.restart, test.media)
 				if got := fmt.Sprintf("restart %d and %d, rebuild %d and %d", outlook.Restart.OnSystem, outlook.Restart.Missing, outlook.Rebuild.OnSystem, outlook.Rebuild.Missing); got != want {
 					t.Errorf("%s, want %s", got, want)
 				}
@@ -56,8 +55,8 @@ func TestLostReceivers(t *testing.T) {
 	}
 }
 
-// lostLine writes the line with each lost receiver apart.
-func lostLine(manager recovery.ManagerDecision) string {
+// formatLost lists each lost receiver, then the range that is kept.
+func formatLost(manager recovery.ManagerDecision) string {
 	var parts []string
 	kept := manager.Inventory.Segments
 	for i, v := range manager.Verdicts {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -14,8 +16,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// pointFindings says which recovery point stays behind, and what holds it.
-func (p Plugin) pointFindings(ctx context.Context, facts ibmi.JournalFacts, manager recovery.ManagerDecision, request plugins.Request, host plugins.Host) []finding.Finding {
+// pointFindings reports recovery points that lag behind, and the units of work or queues
+// that hold them back.
+func pointFindings(ctx context.Context, facts ibmi.JournalFacts, manager recovery.ManagerDecision, request plugins.Request, host plugins.Host) []finding.Finding {
 	var found []finding.Finding
 	var pins []observe.Pin
 	for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
@@ -23,8 +26,8 @@ func (p Plugin) pointFindings(ctx context.Context, facts ibmi.JournalFacts, mana
 		if !ok {
 			continue
 		}
-		text, late := late(facts, need, behind, request)
-		if !late {
+		text, isLagging := checkLag(facts, need, behind, request)
+		if !isLagging {
 			continue
 		}
 		code := finding.StartupNotMoving
@@ -35,44 +38,42 @@ func (p Plugin) pointFindings(ctx context.Context, facts ibmi.JournalFacts, mana
 		if pins == nil {
 			pins = observe.ReadPins(ctx, host, request.Target)
 		}
-		found = append(found, recoverypoint.PinnedBy(request.Target.Name, word(kind), kind, need, pins)...)
+		found = append(found, recoverypoint.PinFindings(request.Target.Name, pointName(kind), kind, need, pins)...)
 	}
 	return found
 }
 
-// late tells whether a recovery point lies too far behind, by receivers or
-// by the age of its entry.
-func late(facts ibmi.JournalFacts, need recovery.Need, behind int, request plugins.Request) (string, bool) {
-	text := fmt.Sprintf("%s point %s behind attached (%s, %s)", word(need.Kind), receivers(behind), need.Name, need.Source)
+// checkLag describes a recovery point's position and reports whether it lags too far
+// behind, by number of receivers or by the age of its journal entry.
+func checkLag(facts ibmi.JournalFacts, need recovery.Need, behind int, request plugins.Request) (string, bool) {
+	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(need.Kind), humanize.Count(behind, terms.Segment), need.Name, need.Source)
 	limit := request.Config.Int("behind")
 	age, known := entryAge(facts, need)
 	maxAge := request.Config.Duration("not_moving")
 	if known && maxAge > 0 && age > maxAge {
-		text += fmt.Sprintf("; its entry is %s old", recoverypoint.Age(age))
-		if since, ok := recoverypoint.Unmoved(facts.Seen, need); ok {
-			text += fmt.Sprintf(", and it has stood there since %s", since.Format(time.RFC3339))
+		text += fmt.Sprintf("; its journal entry is %s old", recoverypoint.FormatAge(age))
+		if since, ok := recoverypoint.UnchangedSince(facts.Seen, need); ok {
+			text += fmt.Sprintf(" and it has not moved since %s", since.Format(time.RFC3339))
 		}
 		return text, behind > 0
 	}
 	return text, limit > 0 && int64(behind) > limit
 }
 
-func receivers(n int) string { return recoverypoint.Pieces(n, "receiver") }
-
-func word(kind recovery.NeedKind) string {
+func pointName(kind recovery.NeedKind) string {
 	switch kind {
 	case recovery.Restart:
-		return "startup"
+		return terms.RestartPoint
 	case recovery.Media:
-		return "media"
+		return "media recovery point"
 	default:
-		return "recovery"
+		return "recovery point"
 	}
 }
 
-// entryAge gives the age of the entry on the system's own clock. RECLOG and
-// MEDIALOG give no time; that of AMQJRNINF will do where it lies in the same
-// receiver.
+// entryAge returns the age of a recovery point's journal entry by the target's clock.
+// RECLOG and MEDIALOG have no timestamp, so the one in AMQJRNINF is used if it refers to
+// the same receiver.
 func entryAge(facts ibmi.JournalFacts, need recovery.Need) (time.Duration, bool) {
 	text := need.Entry
 	for _, other := range facts.Inventory.Needs {

@@ -7,15 +7,21 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// settings is what a task's config block may hold.
-func settings() schema.Schema {
-	log := recoverypoint.Log{Pieces: "Receivers", Newest: "the attached one", Room: "auxiliary storage pool"}
+var terms = recoverypoint.Terms{
+	Segment:      "receiver",
+	Current:      "the attached receiver",
+	RestartPoint: "startup recovery point",
+	Storage:      "auxiliary storage pool",
+}
+
+// configSchema describes a task's config block.
+func configSchema() schema.Schema {
 	return schema.Schema{
-		Doc: "Thresholds of the findings, and whether media images are recorded. Nothing here keeps or deletes a receiver.",
+		Doc: "Thresholds for findings, and recording of media images. These settings do not change which receivers are retained.",
 		Fields: slices.Concat(
-			log.LateFields("How old the entry at a recovery point may be before that is a finding."),
+			terms.LagFields("Report a recovery point whose journal entry is older than this."),
 			[]schema.Field{{Name: "long_chain", Kind: schema.Int, Default: int64(200), Min: 2, Max: 1000000,
-				Doc: "Receivers in the chain above which its length is a finding."}},
-			log.ImageFields("Whether a run first attaches a new receiver and records media images of all objects (CHGJRN, RCDMQMIMG), then plans again.", 2)),
+				Doc: "Report a receiver chain with more receivers than this."}},
+			terms.ImageFields("Attach a new receiver and record media images of all objects (CHGJRN, RCDMQMIMG), then plan again.", 2)),
 	}
 }

@@ -2,21 +2,19 @@ package smdsexpand
 
 import "github.com/mqhk/mqhk/core/observe/zos"
 
-// leastBlock is the smallest DSBLOCK that is advised: below it each message takes
-// several blocks, and the space map of a large data set more than one of its own
-// (trap 41).
-const leastBlock = 64 << 10
+// minBlockSize is the smallest recommended DSBLOCK. With less, each message takes several
+// blocks, and the space map of a large data set needs more than one.
+const minBlockSize = 64 << 10
 
-// mapHeader is what a block of the space map does not use for entries, of which
-// each is a byte and stands for a block.
+// mapHeader is the overhead of a space map block. The rest has one byte per data block.
 const mapHeader = 4 << 10
 
-// oneMapHolds gives how many bytes of data one block of the space map stands for:
-// 63 GB with blocks of 256 KB (APAR PI40571).
-func oneMapHolds(block int64) int64 { return max(0, block-mapHeader) * block }
+// mapBlockCoverage returns the bytes of data that one space map block covers: 63 GB for
+// 256 KB blocks (APAR PI40571).
+func mapBlockCoverage(block int64) int64 { return max(0, block-mapHeader) * block }
 
-// outgrown tells whether the space map of a data set has more than one block,
-// with small blocks: where an old defect overwrote messages.
-func outgrown(block zos.Number, data zos.Number) bool {
-	return block.Known && data.Known && block.Value < leastBlock && sane(data.Value, block.Value).Value > oneMapHolds(block.Value)
+// exceedsOneMapBlock reports whether a data set has small blocks and more than one space
+// map block. An old defect overwrote messages in that situation.
+func exceedsOneMapBlock(block zos.Number, data zos.Number) bool {
+	return block.Known && data.Known && block.Value < minBlockSize && totalSize(data.Value, block.Value).Value > mapBlockCoverage(block.Value)
 }

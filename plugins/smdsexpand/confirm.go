@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// The words that the items of an action begin with.
+// Keys of the action's items.
 const (
 	itemGroup     = "group"
 	itemStructure = "structure"
@@ -21,16 +21,15 @@ const (
 	itemValue     = "value"
 )
 
-// altered is what an action was to change.
-type altered struct{ group, structure, owner, attribute, value string }
+// alteration is the change that an action makes.
+type alteration struct{ group, structure, owner, attribute, value string }
 
-// errForeign says that an action is none of this plugin's.
-var errForeign = errors.New("it is no command of this plugin")
+var errUnknownCommand = errors.New("not a command of this plugin")
 
-// readAltered reads the items of an action, which must be those of its command.
-func readAltered(action plugins.Action) (altered, error) {
-	values := recoverypoint.ReadItems(action.Items)
-	a := altered{values[itemGroup], values[itemStructure], values[itemOwner], values[itemAttribute], values[itemValue]}
+// parseAlteration decodes an action's items and checks that they match its command.
+func parseAlteration(action plugins.Action) (alteration, error) {
+	values := recoverypoint.DecodeItems(action.Items)
+	a := alteration{values[itemGroup], values[itemStructure], values[itemOwner], values[itemAttribute], values[itemValue]}
 	command, err := mqsc.ParseCommand(action.Command.Text)
 	if err != nil {
 		return a, err
@@ -41,53 +40,52 @@ func readAltered(action plugins.Action) (altered, error) {
 	}
 	if action.Kind != plugins.KindCommand || command.Verb != "ALTER" || !is("SMDS", a.owner) || !is("CFSTRUCT", a.structure) || !is(a.attribute, a.value) ||
 		!mqName.MatchString(a.structure) || !mqName.MatchString(a.group) {
-		return a, errForeign
+		return a, errUnknownCommand
 	}
 	return a, nil
 }
 
-// Confirm tells whether a command of [Plugin.Plan] has done what it is for, by
-// what DISPLAY SMDS shows. It works from the action alone: of a run that died
-// nothing else is left.
+// Confirm checks with DISPLAY SMDS whether a command planned by [Plugin.Plan] has taken
+// effect. It uses only the action, because nothing else survives a crashed run.
 func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
-	a, err := readAltered(action)
+	a, err := parseAlteration(action)
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
 	result := plugins.Result{Action: action.ID, State: plugins.Unknown}
-	answer, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: a.group, Text: "DISPLAY SMDS(*) CFSTRUCT(" + a.structure + ") ALL"})
+	response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: a.group, Text: "DISPLAY SMDS(*) CFSTRUCT(" + a.structure + ") ALL"})
 	if ctx.Err() != nil {
 		return plugins.Result{}, ctx.Err()
 	}
 	if err != nil {
 		result.Evidence = err.Error()
-		return result, nil //nolint:nilerr // the outcome is unknown, and says why
+		return result, nil //nolint:nilerr // reported as an unknown outcome
 	}
-	answered, err := mqsc.ParseReplies(answer.Body)
+	replies, err := mqsc.ParseReplies(response.Body)
 	if err != nil {
 		result.Evidence = err.Error()
 		return result, nil //nolint:nilerr // likewise
 	}
-	shown, ok := a.shown(answered)
-	result.Evidence = fmt.Sprintf("SMDS(%s) CFSTRUCT(%s) shows %s(%s)", a.owner, a.structure, a.attribute, shown)
+	value, ok := a.currentValue(replies)
+	result.Evidence = fmt.Sprintf("SMDS(%s) CFSTRUCT(%s) shows %s(%s)", a.owner, a.structure, a.attribute, value)
 	switch {
 	case !ok:
-		result.Evidence = "no answer shows the data set"
-	case strings.EqualFold(shown, a.value):
+		result.Evidence = "DISPLAY SMDS did not list the data set"
+	case strings.EqualFold(value, a.value):
 		result.State = plugins.Done
 	default:
-		result.State = plugins.Failed // the command is carried out before it is answered
+		result.State = plugins.Failed // ALTER SMDS is synchronous, so it cannot still be pending
 	}
 	return result, nil
 }
 
-// shown gives the attribute as it is now.
-func (a altered) shown(answered mqsc.Answered) (string, bool) {
-	for _, reply := range answered.Replies {
+// currentValue returns the attribute's value from a DISPLAY SMDS response.
+func (a alteration) currentValue(response mqsc.Answered) (string, bool) {
+	for _, reply := range response.Replies {
 		for _, o := range reply.Objects {
 			owner, _ := o.Get("SMDS")
-			structure, printed := o.Get("CFSTRUCT")
-			if strings.EqualFold(owner, a.owner) && (!printed || strings.EqualFold(structure, a.structure)) {
+			structure, hasStructure := o.Get("CFSTRUCT")
+			if strings.EqualFold(owner, a.owner) && (!hasStructure || strings.EqualFold(structure, a.structure)) {
 				return o.Get(a.attribute)
 			}
 		}

@@ -3,50 +3,51 @@ package smdsexpand
 import (
 	"fmt"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// demand is what a data set is to hold: by its forecast, or by what the site
-// expects.
+// demand is the space a data set will need, according to the forecast or the expect
+// setting.
 type demand struct {
 	bytes      int64
-	why        string
-	expansions int64 // that it needs until it is less full than where one begins; -1: not known, or more than there can be
-	enough     bool  // there is room for these for certain
+	source     string
+	expansions int64 // needed to get below the expansion threshold; -1 if unknown or impossible
+	fits       bool  // the data set can certainly grow that far
 }
 
-// demandOf tells whether a data set has to grow for what is to come. False when
-// it need not, or when nothing is known.
-func (s *state) demandOf(c config) (demand, bool) {
-	d := demand{bytes: sane(s.look.highest(), s.block.Value).Value, why: "the forecast goes up to " + plural(s.look.highest(), "block")}
-	if !s.look.made || !s.block.Known {
+// expectedDemand returns the demand on a data set. It returns false if the data set need
+// not grow or the data is missing.
+func (s *dataSetState) expectedDemand(c config) (demand, bool) {
+	d := demand{bytes: totalSize(s.outlook.upperBound(), s.blockSize.Value).Value, source: "the forecast peaks at " + humanize.Count(s.outlook.upperBound(), "block")}
+	if !s.outlook.hasForecast || !s.blockSize.Known {
 		d = demand{}
 	}
 	if c.expect > d.bytes {
-		d = demand{bytes: c.expect, why: "it is expected to hold " + recoverypoint.SizeUp(c.expect)}
+		d = demand{bytes: c.expect, source: "it is expected to hold " + recoverypoint.BytesRoundedUp(c.expect)}
 	}
-	if d.bytes <= 0 || d.bytes > absurd || !s.size.Known || s.size.Value <= 0 {
+	if d.bytes <= 0 || d.bytes > maxPlausibleSize || !s.size.Known || s.size.Value <= 0 {
 		return demand{}, false
 	}
-	wanted := holds(d.bytes)
+	wanted := sizeToHold(d.bytes)
 	if s.size.Value >= wanted {
 		return demand{}, false
 	}
-	d.expansions, d.enough = -1, s.stuck() == ""
-	if !s.steps || !s.room.known {
+	d.expansions, d.fits = -1, s.expansionBlocker() == ""
+	if !s.hasGrowth || !s.headroom.known {
 		return d, true
 	}
-	d.enough = d.enough && s.room.largest(c.limits, s.growth, s.size.Value) >= wanted
-	if wanted <= c.limits.extended {
-		d.expansions = s.growth.passes(s.size.Value, wanted-1)
+	d.fits = d.fits && s.headroom.guaranteedSize(c.limits, s.growth, s.size.Value) >= wanted
+	if wanted <= c.limits.maxBytesExtended {
+		d.expansions = s.growth.expansionsToExceed(s.size.Value, wanted-1)
 	}
 	return d, true
 }
 
-// String says what is to come, and what it needs.
 func (d demand) String() string {
 	if d.expansions < 0 {
-		return d.why
+		return d.source
 	}
-	return fmt.Sprintf("%s, for which it needs %s", d.why, plural(d.expansions, "expansion"))
+	return fmt.Sprintf("%s, which requires %s", d.source, humanize.Count(d.expansions, "expansion"))
 }

@@ -4,201 +4,199 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// notes are the findings of one plan.
-type notes struct {
+// findingList collects the findings of one plan.
+type findingList struct {
 	group string
 	list  []finding.Finding
 }
 
-// add notes something about a data set or a structure of the group.
-func (n *notes) add(code finding.Code, what, format string, args ...any) {
-	n.list = append(n.list, finding.New(code, "%s: %s: %s", n.group, what, fmt.Sprintf(format, args...)))
+// add adds a finding about a data set or structure.
+func (fl *findingList) add(code finding.Code, subject, format string, args ...any) {
+	fl.list = append(fl.list, finding.New(code, "%s: %s: %s", fl.group, subject, fmt.Sprintf(format, args...)))
 }
 
 // addResolved adds a finding with warning severity for a failure that has ended.
-func (n *notes) addResolved(code finding.Code, what, format string, args ...any) {
-	n.add(code, what, format, args...)
-	n.list[len(n.list)-1].Severity = finding.Warning
+func (fl *findingList) addResolved(code finding.Code, subject, format string, args ...any) {
+	fl.add(code, subject, format, args...)
+	fl.list[len(fl.list)-1].Severity = finding.Warning
 }
 
 // expandedAfter reports whether the owner logged a successful expansion after e.
-func (s *state) expandedAfter(e zos.Event) bool {
-	return slices.ContainsFunc(s.grown.expansions, func(later zos.Event) bool { return !e.At.IsZero() && later.At.After(e.At.Time) })
+func (s *dataSetState) expandedAfter(e zos.Event) bool {
+	return slices.ContainsFunc(s.events.expansions, func(later zos.Event) bool { return !e.At.IsZero() && later.At.After(e.At.Time) })
 }
 
-// dataSet notes what is to be said of one data set, and how bad it is.
-func (n *notes) dataSet(s *state, history series, g *zos.Group, c config) {
-	before := len(n.list)
-	n.access(s)
-	n.expansions(s, history, g)
-	n.fill(s, c)
-	n.extents(s, c)
-	n.demand(s, c)
-	s.worst, s.noted = finding.Worst(n.list[before:])
-	n.buffers(s, c) // nothing that a picture shows
+// checkDataSet adds a data set's findings and records their highest severity.
+func (fl *findingList) checkDataSet(s *dataSetState, history series, g *zos.Group, c config) {
+	before := len(fl.list)
+	fl.checkAccess(s)
+	fl.checkExpansions(s, history, g)
+	fl.checkUsage(s, c)
+	fl.checkExtents(s, c)
+	fl.checkDemand(s, c)
+	s.worst, s.hasFindings = finding.Worst(fl.list[before:])
+	fl.checkBuffers(s, c) // after worst, because charts do not show buffers
 }
 
-// expansions notes each expansion, and each that failed.
-func (n *notes) expansions(s *state, history series, g *zos.Group) {
-	for _, e := range s.grown.expansions {
-		n.add(finding.DataSetExpanded, key(s.DataSet), "it expanded %s by %s pages to %s in all; %s", at(e), printed(e.Number("PAGES")), printed(e.Number("TOTAL")), s.extentsText())
+// checkExpansions reports successful and failed expansions.
+func (fl *findingList) checkExpansions(s *dataSetState, history series, g *zos.Group) {
+	for _, e := range s.events.expansions {
+		fl.add(finding.DataSetExpanded, dataSetKey(s.DataSet), "it expanded %s by %s pages to %s in all; %s", formatEventTime(e), formatNumber(e.Number("PAGES")), formatNumber(e.Number("TOTAL")), s.describeExtents())
 	}
-	if before, ok := history.before(zos.ExtentCount, s.DataSet, g.Observed); ok && s.room.known && len(s.grown.expansions) == 0 && s.room.extents > before.value {
-		n.add(finding.DataSetExpanded, key(s.DataSet), "it had %d extents at %s and has %d now, and no message tells of that",
-			before.value, before.at.Format("2006-01-02 15:04"), s.room.extents)
+	if before, ok := history.lastBefore(zos.ExtentCount, s.DataSet, g.Observed); ok && s.headroom.known && len(s.events.expansions) == 0 && s.headroom.extents > before.value {
+		fl.add(finding.DataSetExpanded, dataSetKey(s.DataSet), "it had %d extents at %s and has %d now, although no expansion message was seen",
+			before.value, before.at.Format("2006-01-02 15:04"), s.headroom.extents)
 	}
 	failures := 0
-	for _, e := range s.grown.failures {
+	for _, e := range s.events.failures {
 		if s.expandedAfter(e) {
-			n.addResolved(finding.ExpansionFailed, key(s.DataSet), "an expansion failed %s (%s); a later one succeeded", at(e), e.ID)
+			fl.addResolved(finding.ExpansionFailed, dataSetKey(s.DataSet), "an expansion failed %s (%s); a later one succeeded", formatEventTime(e), e.ID)
 			continue
 		}
 		failures++
-		what := expandAgain(s.DataSet)
-		if e.ID == exhausted {
-			what = moveLarger(s.DataSet)
+		advice := expandAgainAdvice(s.DataSet)
+		if e.ID == msgMaxExtents {
+			advice = reallocateAdvice(s.DataSet)
 		}
-		n.add(finding.ExpansionFailed, key(s.DataSet), "an expansion failed %s (%s); %s", at(e), e.ID, what)
+		fl.add(finding.ExpansionFailed, dataSetKey(s.DataSet), "an expansion failed %s (%s); %s", formatEventTime(e), e.ID, advice)
 	}
-	switch said := s.expansion(); {
+	switch status := s.expandStatus(); {
 	case failures > 0: // already reported from the console message
-	case said == "FAILED":
-		n.add(finding.ExpansionFailed, key(s.DataSet), "EXPANDST(FAILED); %s", expandAgain(s.DataSet))
-	case said == "MAXIMUM":
-		n.add(finding.ExpansionFailed, key(s.DataSet), "EXPANDST(MAXIMUM); %s", moveLarger(s.DataSet))
+	case status == "FAILED":
+		fl.add(finding.ExpansionFailed, dataSetKey(s.DataSet), "EXPANDST(FAILED); %s", expandAgainAdvice(s.DataSet))
+	case status == "MAXIMUM":
+		fl.add(finding.ExpansionFailed, dataSetKey(s.DataSet), "EXPANDST(MAXIMUM); %s", reallocateAdvice(s.DataSet))
 	}
 }
 
-// extentsText says how many extents it has.
-func (s *state) extentsText() string {
-	if !s.room.known {
-		return "how many extents it has is not known"
+func (s *dataSetState) describeExtents() string {
+	if !s.headroom.known {
+		return "its extent count is unknown"
 	}
-	return fmt.Sprintf("it has %d extents of %d", s.room.extents, s.room.most)
+	return fmt.Sprintf("it has %d of %d extents", s.headroom.extents, s.headroom.maxExtents)
 }
 
-// fill notes a data set that is, or soon will be, full.
-func (n *notes) fill(s *state, c config) {
-	wider := ""
+// checkUsage reports a data set that is full or filling up.
+func (fl *findingList) checkUsage(s *dataSetState, c config) {
+	advice := ""
 	if s.structure != nil {
-		wider = offloadOf(*s.structure).widerRule(s.Structure)
+		advice = offloadOf(*s.structure).raiseThresholdAdvice(s.Structure)
 	}
-	for _, e := range s.grown.full {
-		if s.part.Known && s.part.Value < expandsAt {
-			n.addResolved(finding.DataSetFull, key(s.DataSet), "it became full %s (CSQE239I); now %d%% is in use", at(e), s.part.Value)
+	for _, e := range s.events.full {
+		if s.percentUsed.Known && s.percentUsed.Value < expandPercent {
+			fl.addResolved(finding.DataSetFull, dataSetKey(s.DataSet), "it became full %s (CSQE239I); now %d%% is in use", formatEventTime(e), s.percentUsed.Value)
 			continue
 		}
-		n.add(finding.DataSetFull, key(s.DataSet), "%s", joined("it became full "+at(e)+" (CSQE239I)", wider))
+		fl.add(finding.DataSetFull, dataSetKey(s.DataSet), "%s", joinClauses("it became full "+formatEventTime(e)+" (CSQE239I)", advice))
 	}
-	stuck := s.stuck()
+	blocker := s.expansionBlocker()
 	switch {
-	case !s.part.Known:
-	case s.part.Value >= expandsAt && stuck != "":
-		n.add(finding.DataSetFull, key(s.DataSet), "%s", joined(fmt.Sprintf("%d%% is in use, and it can't expand: %s", s.part.Value, stuck), wider))
+	case !s.percentUsed.Known:
+	case s.percentUsed.Value >= expandPercent && blocker != "":
+		fl.add(finding.DataSetFull, dataSetKey(s.DataSet), "%s", joinClauses(fmt.Sprintf("%d%% is in use, and it cannot expand: %s", s.percentUsed.Value, blocker), advice))
 		return
-	case s.part.Value >= c.full:
-		n.add(finding.DataSetFilling, key(s.DataSet), "%s", joined(fmt.Sprintf("%d%% is in use", s.part.Value), s.nextText()))
+	case s.percentUsed.Value >= c.fullPercent:
+		fl.add(finding.DataSetFilling, dataSetKey(s.DataSet), "%s", joinClauses(fmt.Sprintf("%d%% is in use", s.percentUsed.Value), s.describeNextExpansion()))
 	}
-	if s.expands == zos.No && s.expansion() != "FAILED" && s.expansion() != "MAXIMUM" {
-		n.add(finding.ExpansionOff, key(s.DataSet), "DSEXPAND(NO); %s", alterSMDS(s.DataSet, "DSEXPAND(YES)"))
+	if s.expands == zos.No && s.expandStatus() != "FAILED" && s.expandStatus() != "MAXIMUM" {
+		fl.add(finding.ExpansionOff, dataSetKey(s.DataSet), "DSEXPAND(NO); %s", alterSMDS(s.DataSet, "DSEXPAND(YES)"))
 	}
 }
 
-// nextText says what the next expansion adds.
-func (s *state) nextText() string {
-	if stuck := s.stuck(); stuck != "" {
-		return "it can't expand: " + stuck
+func (s *dataSetState) describeNextExpansion() string {
+	if blocker := s.expansionBlocker(); blocker != "" {
+		return "it cannot expand: " + blocker
 	}
-	if !s.steps || !s.size.Known {
+	if !s.hasGrowth || !s.size.Known {
 		return ""
 	}
 	step := s.growth.step(s.size.Value)
-	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", expandsAt, recoverypoint.SizeDown(step))
+	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", expandPercent, humanize.Bytes(step))
 	if s.growth.secondary == 0 {
 		text += ", a tenth of its size, since it has no secondary quantity"
 	}
 	return text
 }
 
-// extents notes that few are left, or that they are not known.
-func (n *notes) extents(s *state, c config) {
+// checkExtents reports that few extents are left or that their number is unknown.
+func (fl *findingList) checkExtents(s *dataSetState, c config) {
 	switch {
 	case s.NotCatalogued:
-		n.add(finding.ExtentsUnknown, key(s.DataSet), "%s is not in the catalog that was asked", s.Name)
-	case s.Catalog != nil && !s.room.known:
-		n.add(finding.ExtentsUnknown, key(s.DataSet), "the catalog entry of %s does not show how many it has", s.Name)
-	case s.room.known && s.room.left <= c.few:
-		n.add(finding.ExtentsShort, key(s.DataSet), "%d left: %s; %s", s.room.left, s.leftText(c.limits), moveLarger(s.DataSet))
+		fl.add(finding.ExtentsUnknown, dataSetKey(s.DataSet), "%s was not found in the catalog", s.Name)
+	case s.Catalog != nil && !s.headroom.known:
+		fl.add(finding.ExtentsUnknown, dataSetKey(s.DataSet), "the catalog entry of %s does not show an extent count", s.Name)
+	case s.headroom.known && s.headroom.left <= c.fewExtents:
+		fl.add(finding.ExtentsShort, dataSetKey(s.DataSet), "%d extents left: %s; %s", s.headroom.left, s.describeExtentLimit(c.limits), reallocateAdvice(s.DataSet))
 	}
 }
 
-// leftText says how many expansions are left, and what bounds them.
-func (s *state) leftText(l limits) string {
-	return fmt.Sprintf("it has %d extents and may have %d (%s), for %s", s.room.extents, s.room.most, s.room.why, s.expansionsLeft(l))
+func (s *dataSetState) describeExtentLimit(l limits) string {
+	return fmt.Sprintf("it has %d of at most %d (%s), enough for %s", s.headroom.extents, s.headroom.maxExtents, s.headroom.extentLimit, s.describeExpansionsLeft(l))
 }
 
-// expansionsLeft says how many expansions the extents are enough for.
-func (s *state) expansionsLeft(l limits) string {
-	sure, best := s.room.sure(l), s.room.best(l)
-	if sure == best {
-		return plural(best, "expansion")
+func (s *dataSetState) describeExpansionsLeft(l limits) string {
+	fewest, most := s.headroom.minExpansions(l), s.headroom.maxExpansions(l)
+	if fewest == most {
+		return humanize.Count(most, "expansion")
 	}
-	return fmt.Sprintf("%d to %d expansions", sure, best)
+	return fmt.Sprintf("%d to %d expansions", fewest, most)
 }
 
-// demand notes what is to come.
-func (n *notes) demand(s *state, c config) {
-	d, ok := s.demandOf(c)
+// checkDemand reports expected growth and whether the data set can accommodate it.
+func (fl *findingList) checkDemand(s *dataSetState, c config) {
+	d, ok := s.expectedDemand(c)
 	switch {
-	case !ok || !s.room.known:
-	case d.enough:
-		n.add(finding.ExpansionAhead, key(s.DataSet), "%s; %s", d, growBefore)
+	case !ok || !s.headroom.known:
+	case d.fits:
+		fl.add(finding.ExpansionAhead, dataSetKey(s.DataSet), "%s; %s", d, preallocateAdvice)
 	default:
-		why := s.stuck()
-		if why == "" {
-			why = s.room.bound(c.limits, s.growth, s.size.Value)
+		reason := s.expansionBlocker()
+		if reason == "" {
+			reason = s.headroom.firstLimit(c.limits, s.growth, s.size.Value)
 		}
-		n.add(finding.RoomShort, key(s.DataSet), "%s: it has room for %s (%s); %s", d, s.expansionsLeft(c.limits), why, moveLarger(s.DataSet))
+		fl.add(finding.RoomShort, dataSetKey(s.DataSet), "%s; its remaining extents allow %s (%s); %s", d, s.describeExpansionsLeft(c.limits), reason, reallocateAdvice(s.DataSet))
 	}
 }
 
-// buffers notes that there were too few, or that they are too many.
-func (n *notes) buffers(s *state, c config) {
-	if e, ok := s.pool.enlarge(c.storage); ok {
-		n.add(finding.BuffersShort, key(s.DataSet), "%s", s.enlarging(e))
+// checkBuffers reports a buffer pool that is too small or too large.
+func (fl *findingList) checkBuffers(s *dataSetState, c config) {
+	if e, ok := s.pool.resize(c.bufferStorage); ok {
+		fl.add(finding.BuffersShort, dataSetKey(s.DataSet), "%s", s.bufferAdvice(e))
 	}
-	if took := s.pool.storage(); took.Known && took.Value > c.storage {
-		n.add(finding.BuffersLarge, key(s.DataSet), "DSBUFS(%d) of %s each are %s, and the task allows %s",
-			s.pool.now.Value, recoverypoint.SizeUp(s.pool.block.Value), recoverypoint.SizeUp(took.Value), recoverypoint.SizeUp(c.storage))
+	if storage := s.pool.storage(); storage.Known && storage.Value > c.bufferStorage {
+		fl.add(finding.BuffersLarge, dataSetKey(s.DataSet), "DSBUFS(%d) of %s each use %s, but buffer_storage allows %s",
+			s.pool.buffers.Value, recoverypoint.BytesRoundedUp(s.pool.blockSize.Value), recoverypoint.BytesRoundedUp(storage.Value), recoverypoint.BytesRoundedUp(c.bufferStorage))
 	}
 }
 
-// access notes who can't use the data set.
-func (n *notes) access(s *state) {
-	if s.failed() {
-		n.add(finding.DataSetFailed, key(s.DataSet), "STATUS(%s) ACCESS(%s)", s.Status, s.Access)
+// checkAccess reports a failed data set and members that cannot use it.
+func (fl *findingList) checkAccess(s *dataSetState) {
+	if s.hasFailed() {
+		fl.add(finding.DataSetFailed, dataSetKey(s.DataSet), "STATUS(%s) ACCESS(%s)", s.Status, s.Access)
 	} else if s.Access == "DISABLED" {
-		n.add(finding.DataSetUnavailable, key(s.DataSet), "ACCESS(DISABLED)")
+		fl.add(finding.DataSetUnavailable, dataSetKey(s.DataSet), "ACCESS(DISABLED)")
 	}
-	how := map[string][]string{}
+	members := map[string][]string{}
 	var order []string
 	for _, c := range s.Connections {
 		if !c.Useless() {
 			continue
 		}
-		what := fmt.Sprintf("STATUS(%s) AVAIL(%s)", c.Status, c.Available)
-		if how[what] == nil {
-			order = append(order, what)
+		status := fmt.Sprintf("STATUS(%s) AVAIL(%s)", c.Status, c.Available)
+		if members[status] == nil {
+			order = append(order, status)
 		}
-		how[what] = append(how[what], c.Viewer)
+		members[status] = append(members[status], c.Viewer)
 	}
-	for _, what := range order {
-		n.add(finding.DataSetUnavailable, key(s.DataSet), "%s on %s; when the cause is removed, on each of them: START SMDSCONN(%s) CFSTRUCT(%s)",
-			what, listed(how[what]), s.Owner, s.Structure)
+	for _, status := range order {
+		fl.add(finding.DataSetUnavailable, dataSetKey(s.DataSet), "%s on %s; after removing the cause, issue on each of them: START SMDSCONN(%s) CFSTRUCT(%s)",
+			status, shortList(members[status]), s.Owner, s.Structure)
 	}
 }

@@ -4,143 +4,146 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// findings gives all that is to be said: of each data set, of each structure that
-// has some, and of the group.
-func findings(g *zos.Group, v view, c config) []finding.Finding {
-	n := &notes{group: g.Name}
-	for _, s := range v.dataSets {
-		n.dataSet(s, v.history.series, g, c)
+// findings returns the findings for all data sets, their structures and the group.
+func findings(g *zos.Group, state groupState, c config) []finding.Finding {
+	fl := &findingList{group: g.Name}
+	for _, s := range state.dataSets {
+		fl.checkDataSet(s, state.history.series, g, c)
 		if c.mayExpand(s.DataSet) {
-			if why := s.waitsToExpand(); why != "" {
-				n.add(finding.ExpansionOff, key(s.DataSet), "the task lets it expand again, and nothing is done: %s", why)
+			if reason := s.whyNotEnableExpansion(); reason != "" {
+				fl.add(finding.ExpansionOff, dataSetKey(s.DataSet), "it is listed in expand_again, but no command is issued: %s", reason)
 			}
 		}
 	}
-	for _, s := range v.structures {
-		n.structure(s, c)
+	for _, s := range state.structures {
+		fl.checkStructure(s, c)
 	}
-	n.unseen(g, v.dataSets)
-	n.unforecast(v.dataSets)
-	n.readers(v.empty)
-	return n.list
+	fl.checkInactiveOwners(g, state.dataSets)
+	fl.checkHistory(state.dataSets)
+	fl.checkEmptyRefreshes(state.emptyRefreshes)
+	return fl.list
 }
 
-// held is a structure with what lies in its data sets.
-type held struct {
+// structureState is a structure with totals over its data sets.
+type structureState struct {
 	*zos.Structure
-	bytes    int64
-	outgrown bool // the space map of one of them has more than a block
-	look     outlook
+	bytes            int64
+	hasLargeSpaceMap bool // see exceedsOneMapBlock
+	outlook          outlook
 }
 
-// reaches says when the structure may be so full that the next rule holds; empty:
-// not within the time that is forecast.
-func (s held) reaches(o offload) string {
-	if o.next == nil || !s.look.made {
+// forecastNextRule describes when the next offload rule may take effect, or returns "" if
+// not within the forecast horizon.
+func (s structureState) forecastNextRule(o offload) string {
+	if o.next == nil || !s.outlook.hasForecast {
 		return ""
 	}
-	earliest, _ := s.look.forecast.Reaches(float64(o.next.threshold))
+	earliest, _ := s.outlook.forecast.Reaches(float64(o.next.threshold))
 	if earliest.IsZero() {
 		return ""
 	}
-	return fmt.Sprintf("the forecast reaches that by %s at the earliest (%s)", earliest.Format(time.RFC3339), s.look.forecast.Method)
+	return fmt.Sprintf("the forecast reaches that threshold by %s at the earliest (%s)", earliest.Format(time.RFC3339), s.outlook.forecast.Method)
 }
 
-// structures gives those that have data sets, each once, in order.
-func structures(all []*state, history series, now time.Time, c config) []held {
-	var list []held
+// structureStates returns the structures that have data sets. all must be sorted by
+// structure.
+func structureStates(all []*dataSetState, history series, now time.Time, c config) []structureState {
+	var list []structureState
 	for _, s := range all {
 		if s.structure == nil {
 			continue
 		}
 		if len(list) == 0 || list[len(list)-1].Name != s.Structure {
-			list = append(list, held{Structure: s.structure, look: history.structure(*s.structure, now, c.horizon)})
+			list = append(list, structureState{Structure: s.structure, outlook: history.forecastStructure(*s.structure, now, c.horizon)})
 		}
 		last := &list[len(list)-1]
 		last.bytes += s.usedBytes()
-		last.outgrown = last.outgrown || outgrown(s.block, s.Usage.Data)
+		last.hasLargeSpaceMap = last.hasLargeSpaceMap || exceedsOneMapBlock(s.blockSize, s.Usage.Data)
 	}
 	return list
 }
 
-func (n *notes) structure(s held, c config) {
-	if block := s.Defined.DSBlock; block.Known && block.Value < leastBlock {
-		text := "DSBLOCK(%dK), and %dK is the least that is advised; it can't be changed once a data set has been opened"
-		if s.outgrown {
-			text += "; a data set of it has outgrown one block of its space map"
+func (fl *findingList) checkStructure(s structureState, c config) {
+	if block := s.Defined.DSBlock; block.Known && block.Value < minBlockSize {
+		text := "DSBLOCK(%dK) is below the recommended minimum of %dK; it cannot be changed once a data set has been opened"
+		if s.hasLargeSpaceMap {
+			text += "; the space map of one of its data sets exceeds one block"
 		}
-		n.add(finding.BlocksSmall, s.Name, text, block.Value>>10, leastBlock>>10)
+		fl.add(finding.BlocksSmall, s.Name, text, block.Value>>10, minBlockSize>>10)
 	}
 	o := offloadOf(*s.Structure)
 	switch {
-	case o.active != nil || o.next != nil && o.next.threshold-o.fill.Value <= c.near:
-		n.add(finding.OffloadRules, s.Name, "it is %d%% full; its data sets get %s; next: %s", o.fill.Value, o.activeText(), joined(o.nextText(), s.reaches(o)))
-	case o.unruled(s.Defined):
-		n.add(finding.OffloadRules, s.Name, "it is %d%% full, and no rule sends messages up to 63 KB to its data sets: ALTER CFSTRUCT(%s) %s", o.fill.Value, s.Name, usualRules)
-	case s.reaches(o) != "":
-		n.add(finding.OffloadRules, s.Name, "it is %d%% full; next: %s; %s", o.fill.Value, o.nextText(), s.reaches(o))
+	case o.active != nil || o.next != nil && o.next.threshold-o.percentUsed.Value <= c.offloadNear:
+		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; offloading %s; next rule: %s", o.percentUsed.Value, o.describeActive(), joinClauses(o.describeNext(), s.forecastNextRule(o)))
+	case o.lacksRules(s.Defined):
+		fl.add(finding.OffloadRules, s.Name, "it is %d%% full, and no rule offloads messages of up to 63 KB; issue ALTER CFSTRUCT(%s) %s", o.percentUsed.Value, s.Name, defaultRules)
+	case s.forecastNextRule(o) != "":
+		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; next rule: %s; %s", o.percentUsed.Value, o.describeNext(), s.forecastNextRule(o))
 	}
-	if s.bytes >= c.backup && s.Defined.Recover == zos.Yes {
-		n.add(finding.BackupCarries, s.Name, "%s lie in its data sets; %s", recoverypoint.SizeDown(s.bytes), backupText(s.Backup))
+	if s.bytes >= c.backupData && s.Defined.Recover == zos.Yes {
+		fl.add(finding.BackupCarries, s.Name, "its data sets hold %s; %s", humanize.Bytes(s.bytes), describeLastBackup(s.Backup))
 	}
 }
 
-func backupText(b zos.Backup) string {
+func describeLastBackup(b zos.Backup) string {
 	switch {
 	case !b.Known:
-		return "when it was last backed up is not known"
+		return "its last backup is unknown"
 	case !b.Taken():
 		return "it was never backed up"
 	}
-	return "it was last backed up at " + b.EndedAt.String() + ", " + printed(b.SizeMB) + " MB"
+	return "it was last backed up at " + b.EndedAt.String() + ", " + formatNumber(b.SizeMB) + " MB"
 }
 
-// unseen notes once of which data sets nobody shows the fill, since their owners do
-// not run. Those that run and do not answer are told already.
-func (n *notes) unseen(g *zos.Group, all []*state) {
+// checkInactiveOwners reports the data sets whose usage is unknown because their owner is
+// not running. Active owners that do not respond are reported by core/observe/zos.
+func (fl *findingList) checkInactiveOwners(g *zos.Group, all []*dataSetState) {
 	var names []string
 	for _, s := range all {
 		if m, ok := g.Member(s.Owner); !s.Usage.Known && (!ok || m.Status != zos.MemberActive) {
-			names = append(names, key(s.DataSet))
+			names = append(names, dataSetKey(s.DataSet))
 		}
 	}
 	if len(names) > 0 {
-		n.add(finding.NotChecked, listed(names), "how much is in use is not known: only owners that are active show it")
+		fl.add(finding.NotChecked, shortList(names), "usage is unknown: only an active owner reports it")
 	}
 }
 
-// unforecast notes once for how many data sets there is too little history.
-func (n *notes) unforecast(all []*state) {
+// checkHistory reports, in one finding, the data sets with too little history for a
+// forecast.
+func (fl *findingList) checkHistory(all []*dataSetState) {
 	var names []string
-	why := ""
+	reason := ""
 	for _, s := range all {
-		if s.look.tooFew {
-			names, why = append(names, key(s.DataSet)), s.look.why
+		if s.outlook.lacksHistory {
+			names, reason = append(names, dataSetKey(s.DataSet)), s.outlook.reason
 		}
 	}
 	switch len(names) {
 	case 0:
 	case 1:
-		n.add(finding.TooLittleHistory, names[0], "%s", why)
+		fl.add(finding.TooLittleHistory, names[0], "%s", reason)
 	default:
-		n.add(finding.TooLittleHistory, listed(names), "%d data sets, each with fewer values or a shorter time than a forecast needs", len(names))
+		fl.add(finding.TooLittleHistory, shortList(names), "%d data sets have too little history for a forecast", len(names))
 	}
 }
 
-// readers notes once what readers said wrongly (case 49).
-func (n *notes) readers(empty []zos.Event) {
-	if len(empty) == 0 {
+// checkEmptyRefreshes reports, in one finding, CSQE219I messages with zero or negative
+// pages added.
+func (fl *findingList) checkEmptyRefreshes(refreshes []zos.Event) {
+	if len(refreshes) == 0 {
 		return
 	}
-	first, more := empty[0], ""
-	if others := int64(len(empty) - 1); others > 0 {
-		more = fmt.Sprintf(", and %d more said the like", others)
+	first, more := refreshes[0], ""
+	if others := int64(len(refreshes) - 1); others > 0 {
+		more = fmt.Sprintf(" (and %d more like it)", others)
 	}
-	n.add(finding.ExtentsRefreshed, first.Structure+"/"+first.Owner, "%s said %s that %s pages were added%s: that is no expansion",
-		first.Member, at(first), first.Values["PAGES"], more)
+	fl.add(finding.ExtentsRefreshed, first.Structure+"/"+first.Owner, "%s reported %s that %s pages were added%s; this is not an expansion",
+		first.Member, formatEventTime(first), first.Values["PAGES"], more)
 }

@@ -11,82 +11,80 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// memory is what earlier runs saw, as far as it was asked for. Of two thousand data sets
-// few are forecast or drawn: of the others a plan needs two values, not months of them.
-type memory struct {
+// sampleCache loads the samples recorded by earlier runs on demand. A group can have two
+// thousand data sets; only those that are forecast or charted need their full series.
+type sampleCache struct {
 	series
-	group    *zos.Group
-	asker    mq.Asker
-	whole    bool             // there is no more to ask for
-	recalled map[sampled]bool // series that are whole
+	group      *zos.Group
+	querier    mq.Asker
+	isComplete bool               // all series are fully loaded
+	loaded     map[seriesKey]bool // fully loaded series
 }
 
-// remember asks for what is looked at of every data set, how full it was at most and how
-// many extents it had last, and for the fill of the structures.
-func remember(ctx context.Context, asker mq.Asker, g *zos.Group) *memory {
-	m := &memory{group: g, asker: asker, recalled: map[sampled]bool{}}
+// loadSamples loads each data set's peak usage and last extent count, and the full usage
+// series of the structures.
+func loadSamples(ctx context.Context, querier mq.Asker, g *zos.Group) *sampleCache {
+	c := &sampleCache{group: g, querier: querier, loaded: map[seriesKey]bool{}}
 	extents := mq.Selection{Kind: zos.ExtentCount, Pick: mq.PickBefore, Before: g.Observed}
-	if g.Observed.IsZero() { // nothing is before that, and there is something to draw all the same
+	if g.Observed.IsZero() { // without an observation time, PickBefore would match nothing
 		extents.Pick = mq.PickLargest
 	}
-	m.series = seriesOf(g.ReadSamples(ctx, asker,
+	c.series = seriesOf(g.ReadSamples(ctx, querier,
 		mq.Selection{Kind: zos.UsedBlocks, Pick: mq.PickLargest},
 		extents,
 		mq.Selection{Kind: zos.StructureUsed, Pick: mq.PickAll},
 	))
-	for of, values := range m.series { // who gives more than was asked for has given all
-		m.whole = m.whole || of.kind != zos.StructureUsed && len(values) > 1
+	for of, values := range c.series { // extra values mean that the agent ignored the selection and returned everything
+		c.isComplete = c.isComplete || of.kind != zos.StructureUsed && len(values) > 1
 	}
-	return m
+	return c
 }
 
-// recall asks for the whole series of some data sets, where there are such and they were
-// not asked for before.
-func (m *memory) recall(ctx context.Context, dataSets []*state, kinds ...string) {
+// loadSeries loads the full series of the given data sets, unless they are empty or
+// already loaded.
+func (c *sampleCache) loadSeries(ctx context.Context, dataSets []*dataSetState, kinds ...string) {
 	var parts []mq.Selection
 	for _, s := range dataSets {
 		for _, kind := range kinds {
-			if of := (sampled{kind, s.Structure, s.Owner}); !m.whole && !m.recalled[of] && len(m.series[of]) > 0 {
-				m.recalled[of] = true
+			if of := (seriesKey{kind, s.Structure, s.Owner}); !c.isComplete && !c.loaded[of] && len(c.series[of]) > 0 {
+				c.loaded[of] = true
 				parts = append(parts, mq.Selection{Kind: kind, Pick: mq.PickOf, Library: s.Structure, Segment: s.Owner})
 			}
 		}
 	}
-	maps.Copy(m.series, seriesOf(m.group.ReadSamples(ctx, m.asker, parts...)))
+	maps.Copy(c.series, seriesOf(c.group.ReadSamples(ctx, c.querier, parts...)))
 }
 
-// series are what earlier runs saw, by what it is of, oldest first.
-type series map[sampled][]measured
+// series holds the samples of earlier runs, oldest first.
+type series map[seriesKey][]sample
 
-// measured is a value of a series.
-type measured struct {
+type sample struct {
 	at    time.Time
 	value int64
 }
 
-// sampled is what tells series apart.
-type sampled struct{ kind, structure, owner string }
+type seriesKey struct{ kind, structure, owner string }
 
-// seriesOf puts samples in order.
+// seriesOf groups samples into series and sorts them by time.
 func seriesOf(samples iter.Seq[zos.Sample]) series {
 	all := series{}
 	for s := range samples {
 		if s.Value.Known {
-			of := sampled{s.Kind, s.Structure, s.Owner}
-			all[of] = append(all[of], measured{s.At, s.Value.Value})
+			of := seriesKey{s.Kind, s.Structure, s.Owner}
+			all[of] = append(all[of], sample{s.At, s.Value.Value})
 		}
 	}
 	for _, values := range all {
-		slices.SortStableFunc(values, func(a, b measured) int { return a.at.Compare(b.at) })
+		slices.SortStableFunc(values, func(a, b sample) int { return a.at.Compare(b.at) })
 	}
 	return all
 }
 
-func (s series) of(kind string, d zos.DataSet) []measured {
-	return s[sampled{kind, d.Structure, d.Owner}]
+func (s series) of(kind string, d zos.DataSet) []sample {
+	return s[seriesKey{kind, d.Structure, d.Owner}]
 }
 
-// peak is the largest value that a data set ever had, with that of now.
+// peak returns the highest number of used blocks, including the current value.
 func (s series) peak(d zos.DataSet) int64 {
 	largest := d.Usage.Used.Value
 	for _, sample := range s.of(zos.UsedBlocks, d) {
@@ -95,13 +93,13 @@ func (s series) peak(d zos.DataSet) int64 {
 	return largest
 }
 
-// before gives the last sample before the observation.
-func (s series) before(kind string, d zos.DataSet, now time.Time) (measured, bool) {
+// lastBefore returns the last sample before now.
+func (s series) lastBefore(kind string, d zos.DataSet, now time.Time) (sample, bool) {
 	samples := s.of(kind, d)
 	for i := len(samples) - 1; i >= 0; i-- {
 		if samples[i].at.Before(now) {
 			return samples[i], true
 		}
 	}
-	return measured{}, false
+	return sample{}, false
 }

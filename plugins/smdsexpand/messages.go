@@ -6,34 +6,34 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// The messages about the growth of data sets (csq_e).
+// Console messages about data set growth.
 const (
-	expanded  = "CSQE217I" // by the owner: so many pages added
-	refused   = "CSQE218E" // an expansion failed; DSEXPAND is NO from then on
-	exhausted = "CSQE215I" // no expansion is possible: the most extents
-	refreshed = "CSQE219I" // a reader noticed that the owner expanded: never growth (case 49)
-	full      = "CSQE239I" // large messages can't be stored any more
+	msgExpanded         = "CSQE217I" // the owner added pages
+	msgExpansionFailed  = "CSQE218E" // also sets DSEXPAND(NO)
+	msgMaxExtents       = "CSQE215I" // no further expansion is possible
+	msgExtentsRefreshed = "CSQE219I" // another member noticed an expansion; not counted as one
+	msgFull             = "CSQE239I" // large messages can no longer be stored
 )
 
-// grown is what a data set's owner said of its growth.
-type grown struct {
+// growthEvents holds the owner's messages about one data set.
+type growthEvents struct {
 	expansions []zos.Event
 	failures   []zos.Event
 	full       []zos.Event
 }
 
-// messages gives what the owners said within the last time, by data set, and the
-// readers' messages that say that nothing was added.
-func messages(g *zos.Group, recent time.Duration) (map[string]*grown, []zos.Event) {
-	found := map[string]*grown{}
-	var empty []zos.Event
+// recentEvents returns the owners' recent messages by data set, and the CSQE219I messages
+// that report no added pages.
+func recentEvents(g *zos.Group, recent time.Duration) (map[string]*growthEvents, []zos.Event) {
+	found := map[string]*growthEvents{}
+	var emptyRefreshes []zos.Event
 	for _, e := range g.Log {
-		if old(g, e, recent) {
+		if isOlderThan(g, e, recent) {
 			continue
 		}
-		if e.ID == refreshed {
+		if e.ID == msgExtentsRefreshed {
 			if pages := e.Number("PAGES"); pages.Known && pages.Value <= 0 {
-				empty = append(empty, e)
+				emptyRefreshes = append(emptyRefreshes, e)
 			}
 			continue
 		}
@@ -42,36 +42,35 @@ func messages(g *zos.Group, recent time.Duration) (map[string]*grown, []zos.Even
 		}
 		name := e.Structure + "/" + e.Owner
 		if found[name] == nil {
-			found[name] = &grown{}
+			found[name] = &growthEvents{}
 		}
-		found[name].take(e)
+		found[name].add(e)
 	}
-	return found, empty
+	return found, emptyRefreshes
 }
 
-func (m *grown) take(e zos.Event) {
+func (m *growthEvents) add(e zos.Event) {
 	switch e.ID {
-	case expanded:
+	case msgExpanded:
 		if pages := e.Number("PAGES"); !pages.Known || pages.Value > 0 {
 			m.expansions = append(m.expansions, e)
 		}
-	case refused, exhausted:
+	case msgExpansionFailed, msgMaxExtents:
 		m.failures = append(m.failures, e)
-	case full:
+	case msgFull:
 		m.full = append(m.full, e)
 	}
 }
 
-// old tells whether a message was written before the time that is looked at. One
-// without a time, or on a system without a clock, never is.
-func old(g *zos.Group, e zos.Event, recent time.Duration) bool {
+// isOlderThan reports whether a message is older than recent. It is false if either time
+// is unknown.
+func isOlderThan(g *zos.Group, e zos.Event, recent time.Duration) bool {
 	return !e.At.IsZero() && !g.Now.IsZero() && g.Now.Sub(e.At.Time) > recent
 }
 
-// at says when a message was written.
-func at(e zos.Event) string {
+func formatEventTime(e zos.Event) string {
 	if e.At.IsZero() {
-		return "at a time that was not printed"
+		return "at an unknown time"
 	}
 	return "at " + e.At.String()
 }

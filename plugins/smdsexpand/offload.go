@@ -11,48 +11,47 @@ const (
 	unusedThreshold = 100      // OFFLDnTH(100): likewise
 )
 
-// rule is an offload rule that is used.
+// rule is an enabled offload rule.
 type rule struct {
 	number          int // 1 to 3
 	size, threshold int64
 }
 
-// String says it as the definition does.
+// String formats the rule as in DEFINE CFSTRUCT.
 func (r rule) String() string {
 	return fmt.Sprintf("OFFLD%dSZ(%dK) OFFLD%dTH(%d)", r.number, r.size>>10, r.number, r.threshold)
 }
 
-// offload is which rules of a structure hold at its present fill. They are looked
-// at with each put, so that a structure which fills changes how fast its data sets
-// grow.
+// offload describes which offload rules apply at a structure's current usage. MQ
+// evaluates them on each put, so data sets grow faster as the structure fills.
 type offload struct {
-	fill   zos.Number // per cent
-	active *rule      // by which the smallest messages go to the data sets; nil: only those over 63 KB do
-	next   *rule      // that comes into force next; nil: none
+	percentUsed zos.Number
+	active      *rule // the rule that offloads the smallest messages; nil if only those over 63 KB are offloaded
+	next        *rule // the next rule to take effect, if any
 }
 
-// fillOf is how full a structure is, in per cent: of its space or its entries,
-// whichever is fuller. It is full when either runs out (2192).
-func fillOf(s zos.Structure) zos.Number {
-	fill := s.SizeUsed
+// structureUsage returns the higher of a structure's space and entry usage, in percent.
+// Puts fail with reason 2192 when either runs out.
+func structureUsage(s zos.Structure) zos.Number {
+	percent := s.SizeUsed
 	if s.EntriesUsed.Known && s.EntriesMax.Known && s.EntriesMax.Value > 0 {
-		if entries := s.EntriesUsed.Value * 100 / s.EntriesMax.Value; !fill.Known || entries > fill.Value {
-			fill = zos.Of(entries)
+		if entries := s.EntriesUsed.Value * 100 / s.EntriesMax.Value; !percent.Known || entries > percent.Value {
+			percent = zos.Of(entries)
 		}
 	}
-	return fill
+	return percent
 }
 
-// offloadOf tells which rule is in force, and which comes next. A rule that lets
-// fewer messages go than one in force does nothing.
+// offloadOf returns the active and the next rule. A rule that offloads fewer messages
+// than the active one has no effect.
 func offloadOf(s zos.Structure) offload {
-	o := offload{fill: fillOf(s)}
-	if !o.fill.Known {
+	o := offload{percentUsed: structureUsage(s)}
+	if !o.percentUsed.Known {
 		return o
 	}
-	used := usedRules(s.Defined)
+	used := enabledRules(s.Defined)
 	for i := range used {
-		if r := &used[i]; r.threshold <= o.fill.Value && (o.active == nil || r.size < o.active.size) {
+		if r := &used[i]; r.threshold <= o.percentUsed.Value && (o.active == nil || r.size < o.active.size) {
 			o.active = r
 		}
 	}
@@ -60,15 +59,16 @@ func offloadOf(s zos.Structure) offload {
 		r := &used[i]
 		adds := o.active == nil || r.size < o.active.size
 		sooner := o.next == nil || r.threshold < o.next.threshold || r.threshold == o.next.threshold && r.size < o.next.size
-		if r.threshold > o.fill.Value && adds && sooner {
+		if r.threshold > o.percentUsed.Value && adds && sooner {
 			o.next = r
 		}
 	}
 	return o
 }
 
-// usedRules gives the rules that can ever hold. Those of Db2 fill no data set.
-func usedRules(d zos.Definition) []rule {
+// enabledRules returns the rules that can offload messages to data sets; there are none
+// with OFFLOAD(DB2).
+func enabledRules(d zos.Definition) []rule {
 	var used []rule
 	for i, r := range d.Rules {
 		if d.Offload == "DB2" || !r.Size.Known || !r.Threshold.Known || r.Size.Value >= unusedSize || r.Threshold.Value >= unusedThreshold {
@@ -79,40 +79,38 @@ func usedRules(d zos.Definition) []rule {
 	return used
 }
 
-// usualRules are those that a structure gets by default (DEFINE CFSTRUCT).
-const usualRules = "OFFLD1SZ(32K) OFFLD1TH(70) OFFLD2SZ(4K) OFFLD2TH(80) OFFLD3SZ(0K) OFFLD3TH(90)"
+// defaultRules are the defaults of DEFINE CFSTRUCT.
+const defaultRules = "OFFLD1SZ(32K) OFFLD1TH(70) OFFLD2SZ(4K) OFFLD2TH(80) OFFLD3SZ(0K) OFFLD3TH(90)"
 
-// usualFrom is from which per cent on the first of them holds.
-const usualFrom = 70
+// defaultThreshold is the threshold of the first default rule, in percent.
+const defaultThreshold = 70
 
-// unruled tells whether a structure fills without any rule that would keep it
-// from being full.
-func (o offload) unruled(d zos.Definition) bool {
-	return o.fill.Known && o.fill.Value >= usualFrom && d.Offload == "SMDS" && d.Rules[0].Size.Known && len(usedRules(d)) == 0
+// lacksRules reports whether a structure is filling up with all offload rules disabled.
+func (o offload) lacksRules(d zos.Definition) bool {
+	return o.percentUsed.Known && o.percentUsed.Value >= defaultThreshold && d.Offload == "SMDS" && d.Rules[0].Size.Known && len(enabledRules(d)) == 0
 }
 
-// activeText says which messages go to the data sets now.
-func (o offload) activeText() string {
+// describeActive describes which messages are offloaded now.
+func (o offload) describeActive() string {
 	switch {
-	case !o.fill.Known:
+	case !o.percentUsed.Known:
 		return "not known"
 	case o.active == nil:
 		return "messages over 63 KB"
 	case o.active.size == 0:
 		return "all messages, by " + o.active.String()
 	default:
-		return fmt.Sprintf("messages from %d KB on, by %s", o.active.size>>10, *o.active)
+		return fmt.Sprintf("messages of %d KB or more, by %s", o.active.size>>10, *o.active)
 	}
 }
 
-// nextText says which rule comes next, and when.
-func (o offload) nextText() string {
+func (o offload) describeNext() string {
 	switch {
-	case !o.fill.Known:
+	case !o.percentUsed.Known:
 		return "not known"
 	case o.next == nil:
 		return "none"
 	default:
-		return fmt.Sprintf("%s, in %d per cent more", *o.next, o.next.threshold-o.fill.Value)
+		return fmt.Sprintf("%s, %d percentage points away", *o.next, o.next.threshold-o.percentUsed.Value)
 	}
 }

@@ -11,107 +11,108 @@ import (
 
 const day = 24 * time.Hour
 
-// settings is what a task's config block may hold.
-func settings() schema.Schema {
+// configSchema describes a task's config block.
+func configSchema() schema.Schema {
 	return schema.Schema{
-		Doc:    "How far shared message data sets may grow, from when on their growth is a finding, and which of the advice a run carries out itself.",
+		Doc:    "Growth limits of shared message data sets, thresholds for findings, and the commands that a run may issue.",
 		Fields: slices.Concat(limitFields(), thresholdFields(), actionFields()),
 	}
 }
 
-// number is a setting that is a whole number.
-func number(name string, usual, least, most int64, doc string) schema.Field {
-	return schema.Field{Name: name, Kind: schema.Int, Default: usual, Min: least, Max: most, Doc: doc}
+func intField(name string, value, minValue, maxValue int64, doc string) schema.Field {
+	return schema.Field{Name: name, Kind: schema.Int, Default: value, Min: minValue, Max: maxValue, Doc: doc}
 }
 
-// size is one that is a number of bytes.
-func size(name string, usual, least, most int64, doc string) schema.Field {
-	return schema.Field{Name: name, Kind: schema.Size, Default: usual, Min: least, Max: most, Doc: doc}
+func sizeField(name string, value, minValue, maxValue int64, doc string) schema.Field {
+	return schema.Field{Name: name, Kind: schema.Size, Default: value, Min: minValue, Max: maxValue, Doc: doc}
 }
 
 func limitFields() []schema.Field {
 	return []schema.Field{
-		number("extents", idcams.MostExtents, 1, 100000, "Extents that a data set may have in all without extent constraint removal."),
-		number("extents_on_volume", idcams.MostOnVolume, 1, 100000, "Extents that a data set may have on one volume."),
-		number("volumes_at_most", 59, 1, 1000, "Volumes on which a data set may lie at the most, which bounds it with extent constraint removal."),
-		number("extents_kept", 4, 0, 1000, "Last extents that the system keeps for an expansion that can't be had in one extent."),
-		number("extents_at_once", 5, 1, 1000, "Extents that one expansion may take."),
+		intField("extents", idcams.MostExtents, 1, 100000, "Maximum extents per data set without extent constraint removal."),
+		intField("extents_on_volume", idcams.MostOnVolume, 1, 100000, "Maximum extents of a data set on one volume."),
+		intField("volumes_at_most", 59, 1, 1000, "Maximum volumes per data set. With extent constraint removal, this limits its extents."),
+		intField("extents_kept", 4, 0, 1000, "Number of final extents that the system reserves for an expansion that needs several extents."),
+		intField("extents_at_once", 5, 1, 1000, "Maximum extents that one expansion can take."),
 		{Name: "constraint_removed", Kind: schema.Strings, Default: []string{},
-			Doc: "SMS data classes with extent constraint removal, which no catalog prints; of a data set whose class is not listed the smaller limit counts."},
-		number("volumes", 0, 0, 1000, "Volumes on which each data set may come to lie, such as by a dynamic volume count; 0 is those that its catalog entry names, candidates too."),
-		size("largest", 4<<30, 1<<20, 1<<50, "Bytes that a data set may have without extended addressability."),
-		size("largest_extended", 16<<40, 1<<20, 1<<50, "Bytes that a data set may have with extended addressability."),
+			Doc: "SMS data classes with extent constraint removal, which the catalog " +
+				"does not show. The lower limit is assumed for other classes."},
+		intField("volumes", 0, 0, 1000, "Number of volumes that each data set can use, for example through a dynamic "+
+			"volume count. 0 uses the volumes in its catalog entry, including candidates."),
+		sizeField("largest", 4<<30, 1<<20, 1<<50, "Maximum data set size without extended addressability."),
+		sizeField("largest_extended", 16<<40, 1<<20, 1<<50, "Maximum data set size with extended addressability."),
 	}
 }
 
 func thresholdFields() []schema.Field {
 	return []schema.Field{
-		number("full_percent", 80, 1, 100, "Per cent of a data set in use from which on that is a finding."),
-		number("few_extents", 10, 0, 100000, "Extents that a data set may still get, below or at which that is a finding."),
-		number("offload_near", 5, 0, 100, "Per cent of a structure that may lie between its fill and its next offload rule for that to be a finding."),
+		intField("full_percent", 80, 1, 100, "Report a data set whose usage has reached this percentage."),
+		intField("few_extents", 10, 0, 100000, "Report a data set with this many extents left, or fewer."),
+		intField("offload_near", 5, 0, 100, "Report a structure whose usage is within this many percentage points of its next offload rule."),
 		{Name: "recent", Kind: schema.Duration, Default: day, Min: int64(time.Hour), Max: int64(366 * day),
-			Doc: "How long a message of an expansion, or of one that failed, is a finding."},
+			Doc: "How long a successful or failed expansion is reported after its message."},
 		{Name: "horizon", Kind: schema.Duration, Default: 7 * day, Min: int64(6 * time.Hour), Max: int64(60 * day),
-			Doc: "How far ahead the fill of data sets is forecast."},
-		size("expect", 0, 0, 1<<50, "Bytes of messages that each data set is to hold before a known peak; 0 is no more than the forecast."),
-		size("backup_data", 10<<30, 1<<20, 1<<60, "Bytes in the data sets of one structure from which on it is advised to back the structure up more often."),
-		number("pictures", 6, 0, 100, "Data sets of which fill and extents are drawn, those in most need first."),
+			Doc: "How far ahead usage is forecast."},
+		sizeField("expect", 0, 0, 1<<50, "Size of the messages that each data set must hold at an expected peak. 0 uses only the forecast."),
+		sizeField("backup_data", 10<<30, 1<<20, 1<<60, "Advise more frequent backups if the data sets of a structure hold this much."),
+		intField("pictures", 6, 0, 100, "Number of data sets for which usage and extents are charted, most severe findings first."),
 	}
 }
 
 func actionFields() []schema.Field {
 	return []schema.Field{
-		size("buffer_storage", 512<<20, 1<<20, 1<<50, "Storage that the buffers of one queue manager for one structure may take: DSBUFS times DSBLOCK."),
+		sizeField("buffer_storage", 512<<20, 1<<20, 1<<50, "Maximum buffer storage per queue manager and structure (DSBUFS times DSBLOCK)."),
 		{Name: "alter_buffers", Kind: schema.Bool, Default: false,
-			Doc: "Whether a run raises DSBUFS itself by the number of requests that waited at once (ALTER SMDS); else the command is shown."},
+			Doc: "Raise DSBUFS by the number of requests that waited at the same " +
+				"time (ALTER SMDS). If false, the command is only shown."},
 		{Name: "alter_expand", Kind: schema.Bool, Default: false,
-			Doc: "Whether a run sets DSEXPAND(YES) on a data set that has DSEXPAND(NO) and has reached full_percent. After a failed expansion use expand_again."},
+			Doc: "Set DSEXPAND(YES) on a data set that has DSEXPAND(NO) and has reached " +
+				"full_percent. After a failed expansion, use expand_again instead."},
 		{Name: "expand_again", Kind: schema.Strings, Default: []string{},
-			Doc: "Data sets, each as STRUCTURE/OWNER, that a run lets expand again (ALTER SMDS DSEXPAND(YES)): those of which you have removed the cause of a failed expansion."},
+			Doc: "Data sets, as STRUCTURE/OWNER, on which to set DSEXPAND(YES) again. " +
+				"List a data set after removing the cause of its failed expansion."},
 	}
 }
 
-// config is the settings as they are worked with.
+// config holds a task's settings.
 type config struct {
-	limits      limits
-	removed     []string // data classes
-	volumes     int64
-	full, few   int64
-	near        int64
-	recent      time.Duration
-	horizon     time.Duration
-	expect      int64
-	backup      int64
-	pictures    int64
-	storage     int64
-	alter       bool
-	alterExpand bool
-	again       []string
+	limits                  limits
+	constraintRemoved       []string // data classes
+	volumes                 int64
+	fullPercent, fewExtents int64
+	offloadNear             int64
+	recent                  time.Duration
+	horizon                 time.Duration
+	expect                  int64
+	backupData              int64
+	charts                  int64
+	bufferStorage           int64
+	alterBuffers            bool
+	alterExpand             bool
+	expandAgain             []string
 }
 
 func configOf(v schema.Value) config {
 	return config{
 		limits: limits{
 			total: v.Int("extents"), onVolume: v.Int("extents_on_volume"), volumes: v.Int("volumes_at_most"),
-			kept: v.Int("extents_kept"), atOnce: v.Int("extents_at_once"),
-			plain: v.Int("largest"), extended: v.Int("largest_extended"),
+			reserved: v.Int("extents_kept"), perExpansion: v.Int("extents_at_once"),
+			maxBytes: v.Int("largest"), maxBytesExtended: v.Int("largest_extended"),
 		},
-		removed: v.Strings("constraint_removed"), volumes: v.Int("volumes"),
-		full: v.Int("full_percent"), few: v.Int("few_extents"), near: v.Int("offload_near"),
-		recent: v.Duration("recent"), horizon: v.Duration("horizon"), expect: v.Int("expect"), backup: v.Int("backup_data"),
-		pictures: v.Int("pictures"), storage: v.Int("buffer_storage"), alter: v.Bool("alter_buffers"), again: v.Strings("expand_again"),
+		constraintRemoved: v.Strings("constraint_removed"), volumes: v.Int("volumes"),
+		fullPercent: v.Int("full_percent"), fewExtents: v.Int("few_extents"), offloadNear: v.Int("offload_near"),
+		recent: v.Duration("recent"), horizon: v.Duration("horizon"), expect: v.Int("expect"), backupData: v.Int("backup_data"),
+		charts: v.Int("pictures"), bufferStorage: v.Int("buffer_storage"), alterBuffers: v.Bool("alter_buffers"), expandAgain: v.Strings("expand_again"),
 		alterExpand: v.Bool("alter_expand"),
 	}
 }
 
-// placing gives what the site says of where a data set lies.
-func (c config) placing(d zos.DataSet) placing {
-	return placing{removed: d.Catalog != nil && slices.Contains(c.removed, d.Catalog.Classes.Data), volumes: c.volumes}
+func (c config) placementOf(d zos.DataSet) placement {
+	return placement{constraintRemoved: d.Catalog != nil && slices.Contains(c.constraintRemoved, d.Catalog.Classes.Data), volumes: c.volumes}
 }
 
-// mayExpand tells whether the site says that a data set may expand again.
-func (c config) mayExpand(d zos.DataSet) bool { return slices.Contains(c.again, key(d)) }
+// mayExpand reports whether the data set is listed in expand_again.
+func (c config) mayExpand(d zos.DataSet) bool { return slices.Contains(c.expandAgain, dataSetKey(d)) }
 
-// key names a data set: by its structure and its owner, of whom every queue
-// manager of the group may have answered (case 50).
-func key(d zos.DataSet) string { return d.Structure + "/" + d.Owner }
+// dataSetKey identifies a data set by structure and owner, whichever member reported it.
+func dataSetKey(d zos.DataSet) string { return d.Structure + "/" + d.Owner }

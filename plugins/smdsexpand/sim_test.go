@@ -55,7 +55,8 @@ func (h *simHost) must(err error) {
 func (*simHost) Progress(int64, int64, string) {}
 func (*simHost) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }
 
-// Ask answers HISTORY as the ledger does: two days of samples, and one per day before.
+// Query answers HISTORY as the ledger does: all samples of the last two days, and one per
+// day before that.
 func (h *simHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Language != mq.History {
 		return h.Estate.Ask(ctx, q)

@@ -1,16 +1,14 @@
-// Package smdsexpand looks after the shared message data sets of queue-sharing
-// groups on z/OS: how full each is, how far it can still grow, whether there are
-// enough buffers, and which offload rules fill it. It only plans: core/observe/zos
-// learns the facts, core/forecast says where they go.
+// Package smdsexpand implements the plugin that monitors the shared message data sets
+// (SMDS) of queue-sharing groups: their usage, remaining growth, buffers and offload
+// rules. It gets its data from core/observe/zos and its forecasts from core/forecast.
 //
-// A data set never shrinks, and its extents are few: an expansion should be an
-// exception, and one that fails stops the puts of large messages. So each
-// expansion is a finding, and each failed one is critical. Advice comes with its
-// command. A run gives two of these itself where its task says so: more buffers,
-// and expansion again after a person has removed the cause of a failure.
+// A data set never shrinks and has a limited number of extents, and a failed expansion
+// stops puts of large messages. Every expansion is therefore a finding, and a failed one
+// is critical. Findings include the command that fixes them. If the task enables it, the
+// plugin plans two of these itself: raising DSBUFS and setting DSEXPAND(YES).
 //
-// Looking must be no load: each fact is asked for once, and of DISPLAY USAGE only
-// the type SMDS.
+// To keep the load on the group low, each query is sent once, and DISPLAY USAGE is
+// restricted to TYPE(SMDS).
 package smdsexpand
 
 import (
@@ -23,10 +21,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Name is the plugin as tasks name it.
+// Name is the plugin's name in policies.
 const Name = "smdsexpand"
 
-// Plugin is the plugin for shared message data sets. The zero value is ready.
+// Plugin is the smdsexpand plugin. The zero value is ready to use.
 type Plugin struct{ Version string }
 
 var (
@@ -35,19 +33,20 @@ var (
 	_ plugins.Confirmer = Plugin{}
 )
 
-// wanted are the facts that a plan needs, beside the history (memory).
-const wanted = zos.Structures | zos.Backups | zos.DataSets | zos.Catalog | zos.FailureFacts
+// requiredData selects what Plan reads from the group. Samples are loaded by
+// [sampleCache].
+const requiredData = zos.Structures | zos.Backups | zos.DataSets | zos.Catalog | zos.FailureFacts
 
-// Describe says what the plugin needs and what it may plan.
+// Describe implements [plugins.Plugin].
 func (p Plugin) Describe() plugins.Description {
 	return plugins.Description{
 		Name:      Name,
 		Version:   p.Version,
-		Doc:       "Watches how the shared message data sets of queue-sharing groups fill and grow, and says what to do before one is full.",
+		Doc:       "Monitors the usage and growth of shared message data sets, and advises what to do before one is full.",
 		Platforms: []mq.Platform{mq.ZOS},
 		Languages: []mq.Language{mq.MQSC, mq.IDCAMS, mq.Syslog, mq.History},
 		Actions:   []plugins.Kind{plugins.KindCommand},
-		Schema:    settings(),
+		Schema:    configSchema(),
 	}
 }
 
@@ -58,29 +57,29 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 		return plugins.Plan{Decision: recovery.Decision{Promise: request.Promise}}, ctx.Err()
 	}
 	host.Progress(0, 0, "reading the data sets of "+request.Target.Name)
-	group, err := zos.Read(ctx, host, request.Target, wanted)
+	group, err := zos.Read(ctx, host, request.Target, requiredData)
 	if err != nil {
 		return plugins.Plan{}, err
 	}
 	host.Log().Debug("group read", "data_sets", len(group.DataSets), "open", len(group.Open))
 	c := configOf(request.Config)
-	v := viewOf(ctx, &group, remember(ctx, host, &group), c)
-	found := findings(&group, v, c)
-	drawn := pictures(ctx, &group, v, c) // which may add to what is open
+	state := newGroupState(ctx, &group, loadSamples(ctx, host, &group), c)
+	found := findings(&group, state, c)
+	chartList := charts(ctx, &group, state, c) // may add to group.Open
 	plan := plugins.Plan{
-		Decision: decision(&group, request),
-		Objects:  objects(v, c),
-		Actions:  actions(&group, v.dataSets, c),
+		Decision: emptyDecision(&group, request),
+		Objects:  objects(state, c),
+		Actions:  actions(&group, state.dataSets, c),
 		Findings: slices.Concat(group.Open, group.Failures(), found),
-		Pictures: drawn,
+		Pictures: chartList,
 	}
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
 }
 
-// decision says of the group when it was observed. There are no log pieces to
-// decide on.
-func decision(g *zos.Group, request plugins.Request) recovery.Decision {
+// emptyDecision records only the observation time; this plugin decides on no log
+// segments.
+func emptyDecision(g *zos.Group, request plugins.Request) recovery.Decision {
 	inventory := recovery.Inventory{QueueManager: g.Name, Observed: g.Observed}
 	return recovery.Decision{Promise: request.Promise, Managers: []recovery.ManagerDecision{{Inventory: inventory}}}
 }

@@ -9,65 +9,63 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// state is a data set with all that is made of its facts.
-type state struct {
+// dataSetState is an observed data set with the values derived from it.
+type dataSetState struct {
 	zos.DataSet
-	structure *zos.Structure // nil: nobody speaks of it
+	structure *zos.Structure // nil if the structure was not reported
 
-	block   zos.Number // bytes of a logical block
-	size    zos.Number // bytes that are allocated
-	part    zos.Number // per cent of its blocks in use
-	expands zos.Flag   // DSEXPAND as it holds
+	blockSize   zos.Number // in bytes
+	size        zos.Number // allocated bytes
+	percentUsed zos.Number
+	expands     zos.Flag // effective DSEXPAND
 
-	room   room
-	growth growth
-	steps  bool // how large an expansion is is known
-	pool   pool
-	grown  grown
-	look   outlook
+	headroom  headroom
+	growth    growth
+	hasGrowth bool // growth is known
+	pool      bufferPool
+	events    growthEvents
+	outlook   outlook
 
-	noted bool             // something was said of its growth
-	worst finding.Severity // of that
+	hasFindings bool             // other than about buffers
+	worst       finding.Severity // among those findings
 }
 
-// view is a group as this plugin sees it.
-type view struct {
-	dataSets   []*state // by structure and owner
-	structures []held   // that have data sets
-	history    *memory
-	empty      []zos.Event // readers' messages that say that nothing was added
+// groupState holds the derived state of a group.
+type groupState struct {
+	dataSets       []*dataSetState  // sorted by structure and owner
+	structures     []structureState // those with data sets
+	history        *sampleCache
+	emptyRefreshes []zos.Event // CSQE219I messages that report no added pages
 }
 
-// viewOf makes the view of a group's facts.
-func viewOf(ctx context.Context, g *zos.Group, history *memory, c config) view {
-	said, empty := messages(g, c.recent)
-	v := view{history: history, empty: empty}
+func newGroupState(ctx context.Context, g *zos.Group, history *sampleCache, c config) groupState {
+	events, emptyRefreshes := recentEvents(g, c.recent)
+	state := groupState{history: history, emptyRefreshes: emptyRefreshes}
 	for _, d := range g.DataSets {
-		s := &state{DataSet: d, room: c.limits.roomOf(d.Catalog, c.placing(d))}
+		s := &dataSetState{DataSet: d, headroom: c.limits.headroomOf(d.Catalog, c.placementOf(d))}
 		s.structure, _ = g.Structure(d.Structure)
-		s.block = d.Buffers.BlockBytes
+		s.blockSize = d.Buffers.BlockBytes
 		if s.structure != nil {
 			s.expands = s.structure.Expands(d)
 			if s.structure.Defined.DSBlock.Known {
-				s.block = s.structure.Defined.DSBlock
+				s.blockSize = s.structure.Defined.DSBlock
 			}
 		}
-		s.size = allocated(d, s.block)
-		s.part = partOf(d.Usage)
-		s.growth, s.steps = growthOf(d.Catalog)
+		s.size = allocatedBytes(d, s.blockSize)
+		s.percentUsed = dataSetUsage(d.Usage)
+		s.growth, s.hasGrowth = growthOf(d.Catalog)
 		s.pool = poolOf(s.structure, d)
-		if grown := said[key(d)]; grown != nil {
-			s.grown = *grown
+		if e := events[dataSetKey(d)]; e != nil {
+			s.events = *e
 		}
-		v.dataSets = append(v.dataSets, s)
+		state.dataSets = append(state.dataSets, s)
 	}
-	v.forecasts(ctx, g, c)
-	v.structures = structures(v.dataSets, history.series, g.Observed, c)
-	return v
+	state.addForecasts(ctx, g, c)
+	state.structures = structureStates(state.dataSets, history.series, g.Observed, c)
+	return state
 }
 
-// partOf is how much of a data set is in use.
-func partOf(u zos.SpaceUsage) zos.Number {
+func dataSetUsage(u zos.SpaceUsage) zos.Number {
 	switch {
 	case u.Part.Known:
 		return u.Part
@@ -77,74 +75,75 @@ func partOf(u zos.SpaceUsage) zos.Number {
 	return zos.Number{}
 }
 
-// forecasts looks ahead for those that were ever the fullest.
-func (v view) forecasts(ctx context.Context, g *zos.Group, c config) {
-	history, byPeak := v.history, slices.Clone(v.dataSets)
-	peaks := make(map[*state]int64, len(byPeak))
+// addForecasts forecasts the data sets with the highest peak usage.
+func (state groupState) addForecasts(ctx context.Context, g *zos.Group, c config) {
+	history, byPeak := state.history, slices.Clone(state.dataSets)
+	peaks := make(map[*dataSetState]int64, len(byPeak))
 	for _, s := range byPeak {
-		peaks[s] = s.share(history.peak(s.DataSet))
+		peaks[s] = s.permille(history.peak(s.DataSet))
 	}
-	slices.SortStableFunc(byPeak, func(a, b *state) int { return cmp.Compare(peaks[b], peaks[a]) })
-	history.recall(ctx, byPeak[:min(len(byPeak), mostForecasts)], zos.UsedBlocks)
+	slices.SortStableFunc(byPeak, func(a, b *dataSetState) int { return cmp.Compare(peaks[b], peaks[a]) })
+	history.loadSeries(ctx, byPeak[:min(len(byPeak), maxForecasts)], zos.UsedBlocks)
 	for i, s := range byPeak {
 		switch {
 		case ctx.Err() != nil:
 			return
 		case !s.Usage.Used.Known && len(history.of(zos.UsedBlocks, s.DataSet)) == 0:
-			s.look = outlook{why: "how much is in use is not known"}
-		case i >= mostForecasts:
-			s.look = outlook{why: "not made: others were fuller"}
+			s.outlook = outlook{reason: "usage is unknown"}
+		case i >= maxForecasts:
+			s.outlook = outlook{reason: "no forecast: other data sets have a higher peak usage"}
 		default:
-			s.look = history.look(s.DataSet, g.Observed, c.horizon)
+			s.outlook = history.forecastDataSet(s.DataSet, g.Observed, c.horizon)
 		}
 	}
 }
 
-// share is how much of the data set so many blocks are, in parts of a thousand.
-func (s *state) share(blocks int64) int64 {
+// permille returns blocks as thousandths of the data set's capacity.
+func (s *dataSetState) permille(blocks int64) int64 {
 	if s.Usage.Data.Value <= 0 {
 		return blocks
 	}
 	return blocks * 1000 / s.Usage.Data.Value
 }
 
-// expansion is EXPANDST: FAILED or MAXIMUM where any member says so, else what
-// one says; empty: not known.
-func (s *state) expansion() string {
-	said := ""
+// expandStatus returns EXPANDST, or "" if unknown. MAXIMUM or FAILED on any member takes
+// precedence.
+func (s *dataSetState) expandStatus() string {
+	status := ""
 	for _, c := range s.Connections {
 		switch c.Expansion {
 		case "MAXIMUM":
 			return c.Expansion
 		case "FAILED":
-			said = c.Expansion
+			status = c.Expansion
 		default:
-			said = cmp.Or(said, c.Expansion)
+			status = cmp.Or(status, c.Expansion)
 		}
 	}
-	return said
+	return status
 }
 
-// stuck tells why the data set can't expand; empty: it can, as far as is known.
-func (s *state) stuck() string {
+// expansionBlocker returns why the data set cannot expand, or "" if no reason is known.
+func (s *dataSetState) expansionBlocker() string {
 	switch {
-	case s.expansion() == "MAXIMUM":
-		return "EXPANDST(MAXIMUM): it has as many extents as it can have"
-	case s.expansion() == "FAILED":
-		return "EXPANDST(FAILED): an expansion failed, and none is tried until DSEXPAND is altered"
+	case s.expandStatus() == "MAXIMUM":
+		return "EXPANDST(MAXIMUM): it has reached the maximum number of extents"
+	case s.expandStatus() == "FAILED":
+		return "EXPANDST(FAILED): an expansion failed, and MQ does not retry until DSEXPAND is altered"
 	case s.expands == zos.No:
 		return "DSEXPAND(NO)"
-	case s.room.spent:
-		return "no extent is left for an expansion: " + s.room.why
-	case s.room.known && s.size.Known && s.steps && s.size.Value+s.growth.step(s.size.Value) > s.room.bytes:
-		return "its size: " + s.room.bytesWhy
+	case s.headroom.isExhausted:
+		return "no extent is left for an expansion: " + s.headroom.extentLimit
+	case s.headroom.known && s.size.Known && s.hasGrowth && s.size.Value+s.growth.step(s.size.Value) > s.headroom.maxBytes:
+		return "size limit reached: " + s.headroom.sizeLimit
 	}
 	return ""
 }
 
-// failed tells whether the data set itself has failed; its messages can't be
-// read.
-func (s *state) failed() bool { return s.Status == zos.Failed || s.Access == "SUSPENDED" }
+// hasFailed reports whether the data set has failed, which makes its messages unreadable.
+func (s *dataSetState) hasFailed() bool { return s.Status == zos.Failed || s.Access == "SUSPENDED" }
 
-// usedBytes is what lies in the data set; 0: nothing, or not known.
-func (s *state) usedBytes() int64 { return sane(s.Usage.Used.Value, s.block.Value).Value }
+// usedBytes returns the bytes in use, or 0 if unknown.
+func (s *dataSetState) usedBytes() int64 {
+	return totalSize(s.Usage.Used.Value, s.blockSize.Value).Value
+}

@@ -9,49 +9,47 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// AskAgain is after what time something that has not shown yet is looked for
-// again.
-const AskAgain = 5 * time.Second
+// PollInterval is the time between attempts to confirm a pending command.
+const PollInterval = 5 * time.Second
 
-// Look is a fresh reading of a log, for a command that was given before.
-type Look struct {
-	Open []finding.Finding // what could not be learned
-	// Stopped is the code that says that the queue manager does not run: what has
-	// not shown will not.
+// Observation holds the findings from reading a log again to confirm a command.
+type Observation struct {
+	Findings []finding.Finding
+	// Stopped is the finding code for a queue manager that is not running. A pending
+	// command can then no longer complete.
 	Stopped finding.Code
-	// Harmless are critical findings that leave what is looked at readable.
-	Harmless []finding.Code
+	// Ignorable lists critical findings that do not prevent confirmation.
+	Ignorable []finding.Code
 }
 
-// Became tells what became of the command. Shown says what can be seen of it:
-// done, unknown, or that it does not show yet (pending), with its evidence. That a
-// command was accepted proves nothing (case 11).
-func (l Look) Became(shown func() (plugins.State, string)) plugins.Result {
+// Result returns the command's result. check returns the state visible in the log (done,
+// pending or unknown) and its evidence. It is not called if a critical finding makes the
+// observation unreliable.
+func (o Observation) Result(check func() (plugins.State, string)) plugins.Result {
 	stopped := ""
-	for _, f := range l.Open {
+	for _, f := range o.Findings {
 		switch {
-		case f.Code == l.Stopped:
+		case f.Code == o.Stopped:
 			stopped = f.Text
-		case f.Severity == finding.Critical && !slices.Contains(l.Harmless, f.Code):
+		case f.Severity == finding.Critical && !slices.Contains(o.Ignorable, f.Code):
 			return plugins.Result{State: plugins.Unknown, Evidence: f.Text}
 		}
 	}
-	state, evidence := shown()
+	state, evidence := check()
 	switch {
 	case state != plugins.Pending:
 		return plugins.Result{State: state, Evidence: evidence}
 	case stopped != "":
 		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; " + stopped}
 	}
-	return plugins.Result{State: plugins.Pending, After: AskAgain, Evidence: evidence}
+	return plugins.Result{State: plugins.Pending, After: PollInterval, Evidence: evidence}
 }
 
-// Items writes what a later look has to know, a word and its value each. What has
-// no value is left out. It travels in an action: of a run that died nothing else
-// is left.
-func Items(wordsAndValues ...string) []string {
+// EncodeItems encodes key-value pairs as action items of the form "key value", omitting
+// empty values. Items are all that Confirm knows about a command after a crash.
+func EncodeItems(keysAndValues ...string) []string {
 	var items []string
-	for pair := range slices.Chunk(wordsAndValues, 2) {
+	for pair := range slices.Chunk(keysAndValues, 2) {
 		if pair[1] != "" {
 			items = append(items, strings.Join(pair, " "))
 		}
@@ -59,12 +57,12 @@ func Items(wordsAndValues ...string) []string {
 	return items
 }
 
-// ReadItems reads what [Items] has written: the values by their words.
-func ReadItems(items []string) map[string]string {
+// DecodeItems is the inverse of [EncodeItems].
+func DecodeItems(items []string) map[string]string {
 	values := make(map[string]string, len(items))
 	for _, item := range items {
-		word, value, _ := strings.Cut(item, " ")
-		values[word] = value
+		key, value, _ := strings.Cut(item, " ")
+		values[key] = value
 	}
 	return values
 }

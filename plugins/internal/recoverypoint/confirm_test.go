@@ -12,44 +12,43 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-func TestBecame(t *testing.T) {
-	stopped, harmless := finding.New(finding.NotThisHost, "it has ended"), finding.New(finding.NameClash, "two of a name")
-	unread, told := finding.New(finding.FactsUnreadable, "torn"), finding.New(finding.NotChecked, "not checked")
+func TestObservationResult(t *testing.T) {
+	stopped, ignorable := finding.New(finding.NotThisHost, "it has ended"), finding.New(finding.NameClash, "two of a name")
+	unread, info := finding.New(finding.FactsUnreadable, "torn"), finding.New(finding.NotChecked, "not checked")
 	tests := map[string]struct {
 		open  []finding.Finding
-		shown plugins.State
+		state plugins.State
 		want  plugins.Result
 	}{
-		"it shows":                          {nil, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
-		"it shows, and has ended":           {[]finding.Finding{stopped, told}, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
-		"not yet":                           {[]finding.Finding{harmless}, plugins.Pending, plugins.Result{State: plugins.Pending, After: 5 * time.Second, Evidence: "x"}},
-		"never":                             {[]finding.Finding{stopped}, plugins.Pending, plugins.Result{State: plugins.Failed, Evidence: "x; it has ended"}},
-		"nothing tells":                     {[]finding.Finding{stopped}, plugins.Unknown, plugins.Result{State: plugins.Unknown, Evidence: "x"}},
-		"it can't be read":                  {[]finding.Finding{unread}, plugins.Done, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
-		"it can't be read, and has stopped": {[]finding.Finding{stopped, unread}, plugins.Pending, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
+		"done":                   {nil, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
+		"done, then stopped":     {[]finding.Finding{stopped, info}, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
+		"pending":                {[]finding.Finding{ignorable}, plugins.Pending, plugins.Result{State: plugins.Pending, After: 5 * time.Second, Evidence: "x"}},
+		"stopped while pending":  {[]finding.Finding{stopped}, plugins.Pending, plugins.Result{State: plugins.Failed, Evidence: "x; it has ended"}},
+		"unknown":                {[]finding.Finding{stopped}, plugins.Unknown, plugins.Result{State: plugins.Unknown, Evidence: "x"}},
+		"unreadable":             {[]finding.Finding{unread}, plugins.Done, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
+		"unreadable and stopped": {[]finding.Finding{stopped, unread}, plugins.Pending, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
 	}
 	for name, test := range tests {
-		look := Look{Open: test.open, Stopped: finding.NotThisHost, Harmless: []finding.Code{finding.NameClash}}
-		got := look.Became(func() (plugins.State, string) { return test.shown, "x" })
+		observation := Observation{Findings: test.open, Stopped: finding.NotThisHost, Ignorable: []finding.Code{finding.NameClash}}
+		got := observation.Result(func() (plugins.State, string) { return test.state, "x" })
 		if diff := cmp.Diff(test.want, got); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
 }
 
-// What was written is read back, whatever the values are.
-func TestItems(t *testing.T) {
+func TestItemsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.MapOf(rapid.StringMatching(`[a-z]{1,8}`), rapid.StringMatching(`[ -~ü]{0,12}`)).Draw(t, "values")
 		var pairs []string
-		for word, value := range want {
-			pairs = append(pairs, word, value)
+		for key, value := range want {
+			pairs = append(pairs, key, value)
 		}
-		items := Items(pairs...)
-		got := ReadItems(items)
-		for word, value := range want {
-			if got[word] != value || slices.Contains(items, word+" ") {
-				t.Fatalf("%q: %q, want %q", word, got[word], value)
+		items := EncodeItems(pairs...)
+		got := DecodeItems(items)
+		for key, value := range want {
+			if got[key] != value || slices.Contains(items, key+" ") {
+				t.Fatalf("%q: %q, want %q", key, got[key], value)
 			}
 		}
 	})

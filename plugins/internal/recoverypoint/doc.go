@@ -1,4 +1,4 @@
-// Package recoverypoint holds what the plugins of journals and of log extents say
-// alike of recovery points: how far one lies behind, since when, and what pins
-// it; and what media images, which move one of them, would write and let go.
+// Package recoverypoint contains the planning logic shared by the built-in plugins. It
+// measures how far a recovery point lags and what holds it back, plans and confirms the
+// media images that advance it, and builds ordered archive and delete actions.
 package recoverypoint

@@ -8,9 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// The deepest queues are named; where there are many, the empty ones are only
-// counted. Units of work hold one point, queues the other.
-func TestPinnedBy(t *testing.T) {
+// The deepest queues are named; if there are many, empty ones are only counted.
+func TestPinFindings(t *testing.T) {
 	queue := func(name string, depth int) observe.Pin {
 		return observe.Pin{Kind: recovery.Media, Segment: "AMQA000003", What: name, Depth: depth}
 	}
@@ -23,7 +22,7 @@ func TestPinnedBy(t *testing.T) {
 		kind recovery.NeedKind
 		pins []observe.Pin
 		code finding.Code
-		want string // empty: no finding
+		want string // empty for no finding
 	}{
 		{recovery.Media, []observe.Pin{queue("a", 0), queue("b", 7), unit("u"), elsewhere}, finding.PinnedByQueue, "b, a"},
 		{recovery.Media, empty, finding.PinnedByQueue, "e1, e2, e3, e4, e5"},
@@ -37,11 +36,11 @@ func TestPinnedBy(t *testing.T) {
 		{recovery.Media, nil, "", ""},
 	}
 	for _, test := range tests {
-		found := PinnedBy("QM1", "media", test.kind, recovery.Need{Name: "AMQA000003"}, test.pins)
+		found := PinFindings("QM1", "media recovery point", test.kind, recovery.Need{Name: "AMQA000003"}, test.pins)
 		if len(found) == 0 && test.want == "" {
 			continue
 		}
-		want := finding.New(test.code, "QM1: the media point stays at AMQA000003 for %s", test.want)
+		want := finding.New(test.code, "QM1: the media recovery point is held at AMQA000003 by %s", test.want)
 		if len(found) != 1 || found[0] != want {
 			t.Errorf("%v\nwant %v", found, want)
 		}

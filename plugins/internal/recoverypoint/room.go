@@ -3,58 +3,45 @@ package recoverypoint
 import (
 	"fmt"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// Room is the room that images may fill. A full disk stops the log, and IBM MQ
-// with it: on IBM i the system warns from 90 per cent on (CPF0907) and gets
-// slow there (reference, IBM i 5, trap 20); on Multiplatforms the next extent
-// can't be formatted (AMQ6708). So some of it is left free.
-type Room struct {
+// imageSpace is the disk space available for media images, less a reserve. A full disk
+// stops the log and with it the queue manager: IBM i warns (CPF0907) and slows down at
+// 90%, and on Multiplatforms the next extent cannot be formatted (AMQ6708).
+type imageSpace struct {
 	observe.PoolSpace
-	left int64 // bytes that stay free
+	reserve int64 // bytes that must stay free
 }
 
-// RoomIn gives the room of which some per cent of the whole are left free.
-func RoomIn(space observe.PoolSpace, percent int64) Room {
-	return Room{space, space.Size/100*percent + space.Size%100*percent/100}
+// newImageSpace reserves a percentage of the total size.
+func newImageSpace(space observe.PoolSpace, percent int64) imageSpace {
+	return imageSpace{space, space.Size/100*percent + space.Size%100*percent/100}
 }
 
-// Fits tells whether there is room for all that images may write.
-func (r Room) Fits(load Load) bool {
-	return r.Unlimited || load.Bytes <= r.Free-r.left
+func (r imageSpace) fits(size ImageSize) bool {
+	return r.Unlimited || size.Bytes <= r.Free-r.reserve
 }
 
-// String says it for people.
-func (r Room) String() string {
+func (r imageSpace) String() string {
 	if r.Unlimited {
 		return "the pool has no limit"
 	}
-	return fmt.Sprintf("%s are free, %s of that are to stay free", SizeDown(r.Free), SizeUp(r.left))
+	return fmt.Sprintf("%s free, of which %s is reserved", humanize.Bytes(r.Free), BytesRoundedUp(r.reserve))
 }
 
-// SizeDown writes bytes in the largest binary unit of which there is one, with
-// one decimal, cut off: no more room is told than there is.
-func SizeDown(bytes int64) string { return inUnits(bytes, 0) }
-
-// SizeUp likewise, rounded up: no less is told than is needed.
-func SizeUp(bytes int64) string { return inUnits(bytes, 1) }
-
-func inUnits(bytes int64, up int64) string {
-	if bytes < 1<<10 {
-		return fmt.Sprintf("%d bytes", bytes)
+// BytesRoundedUp is like [humanize.Bytes] but rounds up, so that a space requirement
+// is never understated.
+func BytesRoundedUp(n int64) string {
+	if n < 1<<10 {
+		return humanize.Bytes(n)
 	}
-	units := []string{"KiB", "MiB", "GiB", "TiB"}
-	unit := 0
-	for unit+1 < len(units) && bytes>>(10*(unit+2)) > 0 {
-		unit++
+	units, base := []string{"KiB", "MiB", "GiB", "TiB"}, int64(1<<10)
+	for len(units) > 1 && n/base >= 1<<10 {
+		units, base = units[1:], base<<10
 	}
-	base := int64(1) << (10 * (unit + 1))
-	tenths := bytes / base * 10
-	rest := bytes % base * 10
-	tenths += rest / base
-	if rest%base > 0 {
-		tenths += up
-	}
-	return fmt.Sprintf("%d.%d %s", tenths/10, tenths%10, units[unit])
+	tenths := n/base*10 + (n%base*10+base-1)/base
+	return fmt.Sprintf("%d.%d %s", tenths/10, tenths%10, units[0])
 }

@@ -3,6 +3,8 @@ package recoverypoint
 import (
 	"time"
 
+	"github.com/mqhk/mqhk/internal/humanize"
+
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -12,35 +14,34 @@ const (
 	defaultLeaveFree = 10
 )
 
-// Log says how a platform's log is spoken of in the settings of its task.
-type Log struct {
-	Pieces string // "Extents": at the beginning of a sentence
-	Newest string // "the one being written": behind which points lie
-	Room   string // "file system of the log": what images fill
+// Terms holds a platform's terminology for messages and setting descriptions.
+type Terms struct {
+	Segment      string // "extent"
+	Current      string // "the current extent"
+	RestartPoint string // "restart recovery point"
+	Storage      string // "log file system"
 }
 
-// LateFields are the settings that say when a recovery point that does not move
-// is a finding; the doc is that of not_moving, whose time platforms tell in
-// their own ways.
-func (l Log) LateFields(notMoving string) []schema.Field {
+// LagFields returns the settings that control when a lagging recovery point is
+// reported. Platforms measure not_moving differently, so the caller documents it.
+func (t Terms) LagFields(notMovingDoc string) []schema.Field {
 	return []schema.Field{
 		{Name: "behind", Kind: schema.Int, Default: int64(defaultBehind), Min: 1, Max: 1000000,
-			Doc: l.Pieces + " that a recovery point may lie behind " + l.Newest + " before that is a finding."},
-		{Name: "not_moving", Kind: schema.Duration, Default: defaultNotMoving, Min: int64(time.Minute), Max: int64(366 * day), Doc: notMoving},
+			Doc: "Report a recovery point that is more than this many " + humanize.Plural(t.Segment) + " behind " + t.Current + "."},
+		{Name: "not_moving", Kind: schema.Duration, Default: defaultNotMoving, Min: int64(time.Minute), Max: int64(366 * day), Doc: notMovingDoc},
 	}
 }
 
-// ImageFields are the settings of the recording of media images; doc says what
-// is sent for them, and least is how far the media point has to lie behind at
-// least.
-func (l Log) ImageFields(doc string, least int64) []schema.Field {
+// ImageFields returns the settings for recording media images. recordDoc documents
+// record_images; minLag is the lowest valid value of images_when_behind.
+func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 	return []schema.Field{
-		{Name: "record_images", Kind: schema.Bool, Default: false, Doc: doc},
-		{Name: "images_when_behind", Kind: schema.Int, Default: int64(2), Min: least, Max: 1000000,
-			Doc: l.Pieces + " that the media point must lie behind " + l.Newest + " for images to be recorded, not counting those that the last images filled."},
+		{Name: "record_images", Kind: schema.Bool, Default: false, Doc: recordDoc},
+		{Name: "images_when_behind", Kind: schema.Int, Default: int64(2), Min: minLag, Max: 1000000,
+			Doc: "Record images only if the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", not counting those filled by the previous images."},
 		{Name: "images_leave_free", Kind: schema.Int, Default: int64(defaultLeaveFree), Min: 1, Max: 90,
-			Doc: "Per cent of the " + l.Room + " that images must leave free."},
+			Doc: "Percentage of the " + t.Storage + " that must stay free after recording images."},
 		{Name: "images_within", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
-			Doc: "How long the images may take."},
+			Doc: "Timeout for recording images."},
 	}
 }

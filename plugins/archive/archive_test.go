@@ -1,0 +1,183 @@
+package archive
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+const (
+	minute = time.Minute
+	day    = 24 * time.Hour
+)
+
+func TestDescribe(t *testing.T) {
+	d := Plugin{Version: "1.2.3"}.Describe()
+	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []mq.Platform{mq.Multiplatforms, mq.ZOS}) {
+		t.Errorf("%+v", d)
+	}
+	for _, language := range d.Languages {
+		if !language.Known() {
+			t.Errorf("language %s", language)
+		}
+	}
+	for _, f := range d.Schema.Fields {
+		if f.Name == "" || !strings.HasSuffix(f.Doc, ".") || f.Default == nil || f.Kind != schema.Bool && f.Min >= f.Max {
+			t.Errorf("%+v", f)
+		}
+	}
+	config, err := schema.New(d.Schema, nil)
+	if err != nil || config.Int("behind") != 20 || config.Duration("not_moving") != 7*day || config.Int("file_system_percent") != 80 ||
+		config.Int("log_percent") != 80 || config.Bool("record_images") || config.Int("images_when_behind") != 2 ||
+		config.Int("images_leave_free") != 10 || config.Duration("images_within") != time.Hour {
+		t.Errorf("defaults %+v, %v", config.Settings(), err)
+	}
+	for _, invalid := range []map[string]any{{"behind": int64(0)}, {"not_moving": minute - 1}, {"keep": int64(3)}, {"behind": "20"},
+		{"file_system_percent": int64(101)}, {"log_percent": int64(0)}, {"images_when_behind": int64(0)}, {"images_leave_free": int64(91)}, {"images_within": day + 1}} {
+		if _, err := schema.New(d.Schema, invalid); err == nil {
+			t.Errorf("%v is accepted", invalid)
+		}
+	}
+}
+
+// recordingHost records the languages of its queries and checks that each command is
+// read-only.
+type recordingHost struct {
+	plantest.Host
+	t         *testing.T
+	languages map[mq.Language]bool
+}
+
+func (a recordingHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	a.languages[q.Language] = true
+	if q.Language == mq.MQSC || q.Language == mq.CTL {
+		if class, _, err := classify.Classify(q.Language, q.Text); class != classify.Display || err != nil {
+			a.t.Errorf("query %s is classified as %s, %v", q, class, err)
+		}
+	}
+	return a.Host.Ask(ctx, q)
+}
+
+// The host rejects queries that are not read-only or whose language Describe does not
+// list.
+func TestLanguagesAreDescribed(t *testing.T) {
+	for _, file := range []string{"images.mqt", "case12.mqt", "case36.mqt", "case24_missing.mqt"} {
+		script := openTestdata(t, file)
+		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"behind": int64(1), "record_images": true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		host := recordingHost{plantest.NewHost(script.Player()), t, map[mq.Language]bool{}}
+		request := plantest.Bundled[1]
+		request.Target, request.Config, request.Round = script.Targets()[0], config, 1
+		plan, err := Plugin{}.Plan(t.Context(), request, host)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := Plugin{}.Describe()
+		for language := range host.languages {
+			if !slices.Contains(d.Languages, language) {
+				t.Errorf("query language %s is not listed by Describe", language)
+			}
+		}
+		for _, a := range plan.Actions {
+			if !slices.Contains(d.Actions, a.Kind) {
+				t.Errorf("action kind %s is not listed by Describe", a.Kind)
+			}
+		}
+	}
+}
+
+func TestUnknownLogTypeReportedOnce(t *testing.T) {
+	plan := planTranscript(t, openTestdata(t, "case24_missing.mqt"), plantest.Bundled[0], nil)
+	count := 0
+	for _, f := range append(slices.Clone(plan.Decision.Findings), plan.Findings...) {
+		if f.Code == finding.LogKindUnknown {
+			count++
+		}
+	}
+	if count != 1 || len(plan.Actions) > 0 {
+		t.Errorf("%d times, %d actions", count, len(plan.Actions))
+	}
+}
+
+// Cancellation gives an error, never a partial plan.
+func TestPlanIsCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	script := openTestdata(t, "case17.mqt")
+	request := plantest.Bundled[0]
+	request.Target = script.Targets()[0]
+	if plan, err := (Plugin{}).Plan(ctx, request, plantest.NewHost(script.Player())); err == nil {
+		t.Errorf("%+v", plan)
+	}
+}
+
+// The plan must not depend on whether extent numbers wrap.
+func TestSamePlanAtTheWrap(t *testing.T) {
+	before := plantest.Actions(planTranscript(t, openTestdata(t, "case17.mqt"), plantest.Bundled[1], nil))
+	text := readTestdata(t, "case17.mqt")
+	var renamed []string
+	for line := range strings.Lines(text) {
+		for n := range 9 {
+			old, moved := mq.ExtentName(9999995+n), mq.ExtentName(500+n)
+			line = strings.ReplaceAll(line, old, moved)
+		}
+		renamed = append(renamed, line)
+	}
+	after := plantest.Actions(planTranscript(t, plantest.Parse(t, strings.Join(renamed, "")), plantest.Bundled[1], nil))
+	var numbers []string
+	for n := range 9 {
+		numbers = append(numbers, " "+shortNumber(9999995+n), " "+shortNumber(500+n))
+	}
+	if moved := strings.NewReplacer(numbers...).Replace(before); moved != after || after == "" {
+		t.Errorf("\n before %s\n  after %s", moved, after)
+	}
+}
+
+// The findings must not depend on extent numbers either, even with a recovery point in
+// extent 0.
+func TestSameFindingsAtTheWrap(t *testing.T) {
+	const first, last = 100, 130
+	text := readTestdata(t, "case18.mqt")
+	shifted := func(by int) *transcript.Transcript {
+		var names []string
+		for n := first; n <= last; n++ {
+			names = append(names, mq.ExtentName(n), mq.ExtentName(n+by))
+		}
+		return plantest.Parse(t, strings.NewReplacer(names...).Replace(text))
+	}
+	findings := func(by int) (list []string) {
+		var back []string
+		for n := first; n <= last; n++ {
+			back = append(back, mq.ExtentName(n+by), mq.ExtentName(n))
+		}
+		for _, f := range planTranscript(t, shifted(by), plantest.Bundled[0], nil).Findings {
+			list = append(list, string(f.Code)+" "+strings.NewReplacer(back...).Replace(f.Text))
+		}
+		return list
+	}
+	want := findings(0)
+	if len(want) == 0 {
+		t.Fatal("the scenario has no findings to compare")
+	}
+	rapid.Check(t, func(rt *rapid.T) {
+		by := rapid.OneOf(rapid.IntRange(10_000_000-last, 10_000_000-first), rapid.IntRange(0, 9_999_999)).Draw(rt, "shift")
+		if got := findings(by); !slices.Equal(got, want) {
+			rt.Fatalf("%s\nwant %s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		}
+	})
+}
+
+func shortNumber(number int) string { return mq.ExtentName(number)[5:8] }

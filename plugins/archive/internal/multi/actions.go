@@ -1,0 +1,119 @@
+package multi
+
+import (
+	"fmt"
+
+	"github.com/mqhk/mqhk/internal/humanize"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// actions returns the archive, mark-archived and delete actions. mqhk deletes extents
+// only if the queue manager does not.
+func (p planner) actions() []plugins.Action {
+	builder := recoverypoint.ActionBuilder{
+		Store:  p.request.Store,
+		Object: func(id recovery.SegmentID) string { return mq.JoinPath(p.facts.Log.Directory, id.Name) },
+	}
+	switch {
+	case p.manager.Inventory.Remover == recovery.ByHousekeeper:
+		return builder.Deletes(p.manager)
+	case p.request.Store != "":
+		return p.archiveActions(builder)
+	}
+	return nil
+}
+
+// archiveActions archives extents that the queue manager removes itself, oldest
+// first. Extents it is waiting for are then marked as archived; extents needed only
+// by the site or the retention rule are not. SET LOG accepts any order, so one failed
+// copy does not block the others. An extent that already has a verified copy is only
+// marked.
+func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []plugins.Action {
+	copied := p.verifiedCopies()
+	for i, verdict := range p.manager.Verdicts {
+		if verdict.Kind != recovery.Archive {
+			continue
+		}
+		segment := p.manager.Inventory.Segments[i]
+		const reason = "the queue manager keeps the extent until it is marked as archived"
+		switch store, isCopied := copied[segment.ID]; {
+		case !p.manager.ToReport(i):
+			builder.Add(plugins.KindArchive, segment, verdict.Why)
+		case isCopied:
+			builder.Add(plugins.KindMarkArchived, segment, fmt.Sprintf("already in store %s; %s", store, reason))
+		default:
+			builder.Add(plugins.KindMarkArchived, segment, reason, builder.Add(plugins.KindArchive, segment, verdict.Why))
+		}
+	}
+	return builder.Actions
+}
+
+// verifiedCopies returns the store of each extent that has a verified copy from the
+// current incarnation of the log. A copy of unknown incarnation may belong to an earlier
+// queue manager of the same name, and archiving again is harmless.
+func (p planner) verifiedCopies() map[recovery.SegmentID]string {
+	found := make(map[recovery.SegmentID]string)
+	for _, c := range p.manager.Inventory.Copies {
+		if same, known := observemulti.SameLog(p.manager.Inventory.Incarnation, c.Incarnation); c.Verified && same && known {
+			found[c.Segment] = c.Store
+		}
+	}
+	return found
+}
+
+// removerFindings reports that the queue manager, not mqhk, removes extents.
+func (p planner) removerFindings() []finding.Finding {
+	name, log := p.request.Target.Name, p.facts.Log
+	if p.manager.Inventory.Remover == recovery.ByHousekeeper || log.Type != observemulti.Linear && log.Type != observemulti.Replicated || log.Type == observemulti.Linear && log.Management == "" {
+		return nil // mqhk removes them, or the log type is unknown, which is reported elsewhere
+	}
+	setting, condition := "LogManagement="+string(log.Management), ""
+	switch {
+	case log.Type == observemulti.Replicated:
+		setting = "the log is REPLICATED"
+	case p.manager.Inventory.Remover == recovery.OnceReported:
+		condition = " once they are superfluous and marked as archived"
+	}
+	found := []finding.Finding{finding.New(finding.ManagerRemoves,
+		"%s: %s: the queue manager removes and reuses extents itself%s, regardless of the %s strategy", name, setting, condition, p.request.Promise.Strategy)}
+	return append(found, p.missingStoreFindings(name)...)
+}
+
+// missingStoreFindings reports extents that should be archived before the queue manager
+// removes them, if the task has no store.
+func (p planner) missingStoreFindings(name string) []finding.Finding {
+	if p.request.Store != "" {
+		return nil
+	}
+	waiting := 0
+	var unprotected []recovery.SegmentID // needed for reasons unknown to the queue manager
+	reason := ""
+	for i, verdict := range p.manager.Verdicts {
+		switch {
+		case p.manager.ToReport(i):
+			waiting++
+		case verdict.Kind == recovery.Archive:
+			unprotected, reason = append(unprotected, p.manager.Inventory.Segments[i].ID), verdict.Why
+		}
+	}
+	var found []finding.Finding
+	if len(unprotected) > 0 {
+		extents := humanize.Count(len(unprotected), terms.Segment) + ", " + unprotected[0].Name
+		if len(unprotected) > 1 {
+			extents += " to " + unprotected[len(unprotected)-1].Name
+		}
+		found = append(found, finding.New(finding.BackupNotKept, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason))
+	}
+	if waiting > 0 {
+		found = append(found, finding.New(finding.StoreNotConfigured,
+			"%s: the queue manager is waiting for %d of its extents to be archived, but the task "+
+				"has no store; they will not be archived or removed until one is configured", name, waiting))
+	}
+	return found
+}

@@ -1,0 +1,279 @@
+package multi
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+)
+
+// newLog returns a log of QM1 with extents numbered from 100 in the given states. The
+// restart recovery point is in the second-last extent, the media recovery point in extent
+// media.
+func newLog(media int, states ...recovery.State) observemulti.ExtentFacts {
+	facts := observemulti.ExtentFacts{
+		Inventory: recovery.Inventory{QueueManager: "QM1", Incarnation: "qmid=QM1_2", Ordered: true, Weakest: recovery.FastStartup},
+		Log: observemulti.Log{
+			Directory: "/var/mqm/log/QM1/active", Type: observemulti.Linear, Management: observemulti.Manual, InUse: -1, Utilised: -1,
+			Media: mq.ExtentName(media), Restart: mq.ExtentName(100 + len(states) - 2), Current: mq.ExtentName(100 + len(states) - 1),
+		},
+	}
+	for i, state := range states {
+		at := recovery.Position(i + 1)
+		facts.Inventory.Segments = append(facts.Inventory.Segments, recovery.Segment{
+			ID: extentID(100 + i), From: at, To: at, State: state, Bytes: 16785408, Fingerprint: fmt.Sprintf("bytes=16785408 %d", i),
+		})
+		facts.Extents = append(facts.Extents, observemulti.Extent{Name: mq.ExtentName(100 + i), Number: 100 + i, Bytes: 16785408})
+	}
+	facts.Inventory.Needs = []recovery.Need{
+		{Kind: recovery.Restart, From: recovery.Position(len(states) - 1), Name: facts.Log.Restart, Source: "RECLOG of DISPLAY QMSTATUS"},
+		{Kind: recovery.Media, From: recovery.Position(media - 99), Name: facts.Log.Media, Source: "MEDIALOG of DISPLAY QMSTATUS"},
+	}
+	return facts
+}
+
+func extentID(number int) recovery.SegmentID {
+	return recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
+}
+
+func decide(facts observemulti.ExtentFacts, request plugins.Request) planner {
+	request.Target = mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
+	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Promise).Managers[0]
+	return planner{facts: facts, manager: manager, request: request}
+}
+
+func plannedActions(p planner) string { return plantest.Actions(plugins.Plan{Actions: p.actions()}) }
+
+// The actions depend on who removes extents. The strategy matters only if mqhk does.
+func TestActionsByLogManagement(t *testing.T) {
+	const online, saved = recovery.Online, recovery.Saved
+	manual := newLog(102, online, online, online, online, recovery.Current)
+	automatic := newLog(102, online, online, online, online, recovery.Current)
+	automatic.Inventory.Remover, automatic.Log.Management = recovery.ByManager, observemulti.Automatic
+	replicated := newLog(102, online, online, online, online, recovery.Current)
+	replicated.Inventory.Remover, replicated.Log.Management, replicated.Log.Type = recovery.ByManager, observemulti.Archiving, observemulti.Replicated
+	archiving := newLog(102, saved, online, online, online, recovery.Current)
+	archiving.Inventory.Remover, archiving.Log.Management = recovery.OnceReported, observemulti.Archiving
+	withRange := func(facts observemulti.ExtentFacts, kind recovery.NeedKind, from recovery.Position) observemulti.ExtentFacts {
+		facts.Inventory.Needs = append(slices.Clone(facts.Inventory.Needs), recovery.Need{Kind: kind, From: from, Name: mq.ExtentName(99 + int(from)), Source: "note 17"})
+		return facts
+	}
+	reported := newLog(102, saved, saved, saved, online, recovery.Current)
+	reported.Inventory.Remover, reported.Log.Management = recovery.OnceReported, observemulti.Archiving
+	copied := withRange(reported, recovery.DataBackup, 2)
+	copied.Inventory.Copies = []recovery.Copy{{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"}, {Segment: extentID(102), Store: "vault", Incarnation: "qmid=QM1_2"}}
+	const managed, notKept = "queue-manager-removes", "queue-manager-removes backup-not-kept"
+	const all = "archive-1 101; archive-2 102; archive-3 103"
+	const reports = "archive-1 101; mark-archived-2 101 after archive-1; archive-3 102; mark-archived-4 102 after archive-3; archive-5 103; mark-archived-6 103 after archive-5"
+	tests := []struct {
+		name  string
+		facts observemulti.ExtentFacts
+		want  [3]string // one per bundled policy
+		codes string    // of removerFindings, for the first two policies
+	}{
+		{"manual", manual, [3]string{"delete-1 100; delete-2 101 after delete-1",
+			"archive-1 100; delete-2 100 after archive-1; archive-3 101; delete-4 101 after archive-3 delete-2; archive-5 102; delete-6 102 after archive-5 delete-4", ""}, "/"},
+		{"automatic", automatic, [3]string{}, "queue-manager-removes/queue-manager-removes"},
+		{"replicated", replicated, [3]string{}, "queue-manager-removes/queue-manager-removes"},
+		{"archive", archiving, [3]string{"", reports, reports}, "queue-manager-removes store-not-configured/queue-manager-removes"},
+		{"automatic, a data backup is noted", withRange(automatic, recovery.DataBackup, 2), [3]string{"", all, all}, notKept + "/" + managed},
+		{"replicated, replayed elsewhere", withRange(replicated, recovery.Replay, 2), [3]string{"", all, all}, notKept + "/" + managed},
+		{"automatic, it is held", withRange(automatic, recovery.Hold, 2), [3]string{"", all, all}, notKept + "/" + managed},
+		{"automatic, backup needs only the current extent", withRange(automatic, recovery.DataBackup, 5), [3]string{}, managed + "/" + managed},
+		{"archive, marked extents have no copy", withRange(reported, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
+			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, notKept + " store-not-configured/" + managed},
+		{"archive, one copy is damaged", copied, [3]string{"", "archive-1 102; archive-2 103; mark-archived-3 103 after archive-2",
+			"archive-1 102; archive-2 103; mark-archived-3 103 after archive-2"}, notKept + " store-not-configured/" + managed},
+	}
+	for _, test := range tests {
+		var gotCodes []string
+		for i, request := range plantest.Bundled {
+			p := decide(test.facts, request)
+			if got := plannedActions(p); got != test.want[i] {
+				t.Errorf("%s, %s\n got %s\nwant %s", test.name, request.Promise.Strategy, got, test.want[i])
+			}
+			gotCodes = append(gotCodes, plantest.Codes(plugins.Plan{Findings: p.removerFindings()}))
+			for _, a := range p.actions() {
+				if a.Kind == plugins.KindDelete && test.name != "manual" {
+					t.Errorf("%s: deletes %s", test.name, a.Object)
+				}
+			}
+		}
+		if got := strings.Join(gotCodes[:2], "/"); got != test.codes {
+			t.Errorf("%s: findings %s, want %s", test.name, got, test.codes)
+		}
+	}
+}
+
+// An extent with a verified copy from this incarnation is marked without being copied
+// again. Damaged copies and copies of another or unknown incarnation do not count.
+func TestArchivedExtentIsOnlyMarked(t *testing.T) {
+	facts := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
+	facts.Inventory.Remover = recovery.OnceReported
+	facts.Inventory.Copies = []recovery.Copy{
+		{Segment: extentID(100), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"},
+		{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_1"},
+		{Segment: extentID(102), Store: "vault", Verified: true},
+		{Segment: extentID(103), Store: "vault", Incarnation: "qmid=QM1_2"},
+	}
+	p := decide(facts, plantest.Bundled[1])
+	want := "mark-archived-1 100; archive-2 101; mark-archived-3 101 after archive-2; archive-4 102; mark-archived-5 102 after archive-4; archive-6 103; mark-archived-7 103 after archive-6"
+	if got := plannedActions(p); got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+	if got := p.actions()[0].Reason; got != "already in store vault; the queue manager keeps the extent until it is marked as archived" {
+		t.Error(got)
+	}
+	facts.Inventory.Incarnation = "" // no copy can be matched to this log
+	if got := plannedActions(decide(facts, plantest.Bundled[1])); !strings.HasPrefix(got, "archive-1 100; mark-archived-2 100 after archive-1; ") {
+		t.Error(got)
+	}
+}
+
+// If the queue manager will remove extents that the site needs, the finding names the
+// notes and holds concerned.
+func TestBackupNotKept(t *testing.T) {
+	facts := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
+	facts.Inventory.Remover, facts.Log.Management = recovery.ByManager, observemulti.Automatic
+	facts.Inventory.Needs = append(facts.Inventory.Needs,
+		recovery.Need{Kind: recovery.DataBackup, From: 2, Source: "note 17 data-backup 2026-05-20T18:00:00Z"}, recovery.Need{Kind: recovery.Hold, From: 4, Source: "hold 7 case 4711"})
+	p := decide(facts, plantest.Bundled[0])
+	found := p.removerFindings()
+	want := "QM1: 3 extents, S0000101.LOG to S0000103.LOG: needed by note 17 data-backup 2026-05-20T18:00:00Z and hold 7 case 4711, and in no store; the queue manager knows nothing of that, and removes or reuses it itself; no copy is made because the task has no store"
+	if len(found) != 2 || found[1].Code != finding.BackupNotKept || found[1].Severity != finding.Critical || found[1].Text != want {
+		t.Errorf("%+v\nwant %s", found, want)
+	}
+}
+
+func TestNoActionsWhenBlocked(t *testing.T) {
+	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported} {
+		open := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
+		open.Inventory.Remover = remover
+		open.Inventory.Open = []finding.Finding{finding.New(finding.DirectoryNotProven, "QM1: no amqhlctl.lfh")}
+		lost := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Absent, recovery.Current)
+		lost.Inventory.Remover = remover
+		for _, request := range plantest.Bundled {
+			if got := plannedActions(decide(open, request)) + plannedActions(decide(lost, request)); got != "" {
+				t.Errorf("remover %d, %s: %s", remover, request.Promise.Strategy, got)
+			}
+		}
+	}
+}
+
+// For any log and policy: extents are deleted only under manual log management, oldest
+// first, and after their copy if one is required. They are marked as archived only if the
+// queue manager waits for that, and after their copy. No other actions are planned.
+func TestActionsMatchVerdicts(t *testing.T) {
+	deleted, reported, archivedOnly := 0, 0, 0
+	property := func(t *rapid.T) {
+		p := drawPlanner(t)
+		kinds := make(map[recovery.SegmentID]recovery.VerdictKind)
+		index := make(map[recovery.SegmentID]int)
+		for i, s := range p.manager.Inventory.Segments {
+			kinds[s.ID], index[s.ID] = p.manager.Verdicts[i].Kind, i
+		}
+		earlier := make(map[string]plugins.Action)
+		var last plugins.Action
+		for _, a := range p.actions() {
+			if earlier[a.ID].ID != "" {
+				t.Fatalf("duplicate action %s", a.ID)
+			}
+			archived := false
+			for _, id := range a.After {
+				b, ok := earlier[id]
+				if !ok {
+					t.Fatalf("%s waits for %s, which is not before it", a.ID, id)
+				}
+				archived = archived || b.Kind == plugins.KindArchive && b.Segment == a.Segment
+			}
+			kind, remover := kinds[a.Segment], p.manager.Inventory.Remover
+			switch a.Kind {
+			case plugins.KindArchive:
+				if len(a.After) > 0 || kind != recovery.ArchiveDelete && kind != recovery.Archive || a.Store != p.request.Store || a.Store == "" && remover != recovery.ByHousekeeper {
+					t.Fatalf("%+v of %s", a, kind)
+				}
+				if remover != recovery.ByHousekeeper {
+					archivedOnly++
+				}
+			case plugins.KindDelete:
+				deleted++
+				inOrder := last.ID == "" || slices.Contains(a.After, last.ID) && index[last.Segment] < index[a.Segment]
+				if remover != recovery.ByHousekeeper || !kind.Goes() || !inOrder || archived != (kind == recovery.ArchiveDelete) || p.request.Promise.Strategy == recovery.Aggressive {
+					t.Fatalf("%+v of %s", a, kind)
+				}
+				last = a
+			case plugins.KindMarkArchived:
+				reported++
+				_, copied := p.verifiedCopies()[a.Segment]
+				if remover != recovery.OnceReported || kind != recovery.Archive || p.manager.Inventory.Segments[index[a.Segment]].State != recovery.Online || archived == copied || p.request.Store == "" {
+					t.Fatalf("%+v of %s", a, kind)
+				}
+			default:
+				t.Fatalf("%+v", a)
+			}
+			earlier[a.ID] = a
+		}
+	}
+	testrun.Checks(t, 500, 5000)
+	rapid.Check(t, property)
+	if deleted == 0 || reported == 0 || archivedOnly <= reported {
+		t.Errorf("insufficient coverage: %d deleted, %d marked, %d archived under automatic or archive log management", deleted, reported, archivedOnly)
+	}
+}
+
+// drawPlanner draws a random log, log management mode and request.
+func drawPlanner(t *rapid.T) planner {
+	states := rapid.SliceOfN(rapid.SampledFrom([]recovery.State{recovery.Online, recovery.Online, recovery.Online, recovery.Saved, recovery.Partial, recovery.Absent}), 2, 9).Draw(t, "states")
+	facts := newLog(100+rapid.IntRange(0, len(states)-1).Draw(t, "media"), append(states, recovery.Current)...)
+	facts.Inventory.Remover = rapid.SampledFrom([]recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported}).Draw(t, "remover")
+	if rapid.Bool().Draw(t, "noted") {
+		kind := rapid.SampledFrom([]recovery.NeedKind{recovery.DataBackup, recovery.Replay, recovery.Hold}).Draw(t, "kind of note")
+		facts.Inventory.Needs = append(facts.Inventory.Needs, recovery.Need{Kind: kind, From: recovery.Position(rapid.IntRange(1, len(states)).Draw(t, "from")), Source: "note 17"})
+	}
+	for i := range states {
+		if rapid.Bool().Draw(t, "copied") {
+			facts.Inventory.Copies = append(facts.Inventory.Copies, recovery.Copy{Segment: extentID(100 + i), Store: "vault",
+				Verified:    rapid.Bool().Draw(t, "verified"),
+				Incarnation: rapid.SampledFrom([]string{"qmid=QM1_2", "qmid=QM1_1", ""}).Draw(t, "incarnation")})
+		}
+	}
+	request := rapid.SampledFrom(plantest.Bundled[:]).Draw(t, "policy")
+	request.Promise.MaxPercent = 0
+	request.Promise.Unsaved = rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved")
+	return decide(facts, request)
+}
+
+// Each delete waits for the previous one; archive actions wait for nothing.
+func TestLongLogIsDeletedInOrder(t *testing.T) {
+	states := make([]recovery.State, 1000)
+	for i := range states {
+		states[i] = recovery.Online
+	}
+	states[999] = recovery.Current
+	request := plantest.Bundled[1]
+	request.Promise.MaxDeletes = 0
+	previous := ""
+	for _, a := range decide(newLog(1098, states...), request).actions() {
+		switch {
+		case a.Kind == plugins.KindArchive && len(a.After) > 0:
+			t.Fatalf("%+v", a)
+		case a.Kind == plugins.KindDelete && previous != "" && (len(a.After) != 2 || a.After[1] != previous):
+			t.Fatalf("%+v", a)
+		case a.Kind == plugins.KindDelete:
+			previous = a.ID
+		}
+	}
+	if previous != "delete-1996" {
+		t.Errorf("the last is %s", previous)
+	}
+}

@@ -1,0 +1,59 @@
+package multi
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/finding"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// Confirm reports whether the media images planned by [Plan] have been recorded. It uses
+// only the action, because nothing else survives a crashed run. A zero exit code from
+// rcdmqimg is no proof: an object may have been busy or damaged, and the new recovery
+// point appears only at the next checkpoint. The result is:
+//
+//   - done, if the media recovery point is in a later extent than at planning time;
+//   - failed, if it is not and the queue manager is not running on this host;
+//   - unknown, if the log cannot be read;
+//   - pending otherwise: the images may still be in progress.
+//
+// Any other action is an error.
+func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
+	if words, err := classify.ControlWords(action.Command.Text); action.Kind != plugins.KindCommand || err != nil || words[0] != imageCommand {
+		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, action.Command.Text)
+	}
+	baseline, err := parseBaseline(action.Items)
+	if err != nil {
+		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+	}
+	facts, err := observemulti.ReadExtents(ctx, host, baseline.target(action.QueueManager))
+	if err != nil {
+		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
+	}
+	result := baseline.result(facts)
+	result.Action = action.ID
+	return result, nil
+}
+
+func (b imageBaseline) result(facts observemulti.ExtentFacts) plugins.Result {
+	observation := recoverypoint.Observation{Findings: facts.Inventory.Open, Stopped: finding.NotThisHost}
+	return observation.Result(func() (plugins.State, string) { return b.checkImages(facts.Log.Media) })
+}
+
+// checkImages checks whether the media recovery point has moved to a later extent.
+func (b imageBaseline) checkImages(media string) (plugins.State, string) {
+	evidence := fmt.Sprintf("the media recovery point is in %s; when the images were planned it was in %s and the current extent was %s", media, b.media, b.current)
+	switch {
+	case media == "":
+		return plugins.Unknown, "the media recovery point is unknown"
+	case !precedes(b.media, media):
+		return plugins.Pending, evidence
+	case precedes(media, b.current):
+		evidence += ": at least one object has no new image"
+	}
+	return plugins.Done, evidence
+}

@@ -1,0 +1,127 @@
+package multi
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// Images are confirmed by the media recovery point, not by the command's acceptance.
+func TestImageResult(t *testing.T) {
+	baseline := imageBaseline{media: "S9999998.LOG", current: "S0000003.LOG"}
+	stopped := finding.New(finding.NotThisHost, "QM1: STATUS(QUIESCING)")
+	tests := []struct {
+		name     string
+		media    string
+		open     []finding.Finding
+		state    plugins.State
+		evidence string
+	}{
+		{"not yet", "S9999998.LOG", nil, plugins.Pending, "the media recovery point is in S9999998.LOG; when the images were planned it was in S9999998.LOG and the current extent was S0000003.LOG"},
+		{"in the baseline's current extent", "S0000003.LOG", nil, plugins.Done, "the media recovery point is in S0000003.LOG"},
+		{"later", "S0000005.LOG", nil, plugins.Done, "in S0000005.LOG"},
+		{"moved part of the way, across the wrap", "S0000001.LOG", nil, plugins.Done, "was S0000003.LOG: at least one object has no new image"},
+		{"went back", "S9999990.LOG", nil, plugins.Pending, "in S9999990.LOG"},
+		{"unknown", "", nil, plugins.Unknown, "the media recovery point is unknown"},
+		{"ended", "S9999998.LOG", []finding.Finding{stopped}, plugins.Failed, "STATUS(QUIESCING)"},
+		{"ended after the images", "S0000003.LOG", []finding.Finding{stopped}, plugins.Done, "S0000003.LOG"},
+		{"unreadable", "S0000003.LOG", []finding.Finding{finding.New(finding.NotAnswered, "QM1: nobody answered")}, plugins.Unknown, "nobody answered"},
+		{"a warning", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, plugins.Pending, "S9999998.LOG"},
+	}
+	for _, test := range tests {
+		facts := observemulti.ExtentFacts{Log: observemulti.Log{Media: test.media}, Inventory: recovery.Inventory{Open: test.open}}
+		got := baseline.result(facts)
+		if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.After == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
+			t.Errorf("%s: %+v, want %s: %s", test.name, got, test.state, test.evidence)
+		}
+	}
+}
+
+func validImageAction(t *testing.T) plugins.Action {
+	t.Helper()
+	p := decide(newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current), newRequest(t, nil))
+	return p.imageAction("because")
+}
+
+func TestConfirmRejectsInvalidAction(t *testing.T) {
+	for name, change := range map[string]func(*plugins.Action){
+		"a delete":            func(a *plugins.Action) { a.Kind = plugins.KindDelete },
+		"another command":     func(a *plugins.Action) { a.Command.Text = `rcrmqobj -m QM1 -t all "*"` },
+		"no command":          func(a *plugins.Action) { a.Command.Text = "" },
+		"shell syntax":        func(a *plugins.Action) { a.Command.Text = "rcdmqimg; rm" },
+		"no items":            func(a *plugins.Action) { a.Items = nil },
+		"no media point":      func(a *plugins.Action) { a.Items = a.Items[1:] },
+		"invalid extent name": func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "current S000013.LOG") },
+		"R extent":            func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "media R0000130.LOG") },
+	} {
+		action := validImageAction(t)
+		change(&action)
+		if result, err := Confirm(t.Context(), action, plantest.SilentHost()); err == nil || !strings.Contains(err.Error(), action.ID) {
+			t.Errorf("%s: %+v, %v", name, result, err)
+		}
+	}
+	if result, err := Confirm(t.Context(), validImageAction(t), plantest.SilentHost()); err != nil || result.State != plugins.Unknown || result.Action != "command-1" {
+		t.Errorf("no response: %+v, %v", result, err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := Confirm(ctx, validImageAction(t), plantest.SilentHost()); !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+}
+
+func TestBaselineRoundTrip(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		name := func(label string) string { return mq.ExtentName(rapid.IntRange(0, 9999999).Draw(t, label)) }
+		b := imageBaseline{media: name("media"), current: name("current"), zone: rapid.SampledFrom([]string{"", "Europe/Berlin"}).Draw(t, "zone")}
+		got, err := parseBaseline(b.items())
+		if err != nil || got != b {
+			t.Fatalf("%+v is read as %+v, %v", b, got, err)
+		}
+	})
+}
+
+// Items are read back from the ledger, so they may contain anything.
+func FuzzParseBaseline(f *testing.F) {
+	f.Add("media S0000104.LOG\ncurrent S0000130.LOG\nzone Europe/Berlin")
+	f.Add("media s0000104.log\ncurrent")
+	f.Fuzz(func(t *testing.T, text string) {
+		b, err := parseBaseline(strings.Split(text, "\n"))
+		if err != nil {
+			return
+		}
+		if again, err := parseBaseline(b.items()); err != nil || again != b {
+			t.Errorf("%+v is read as %+v, %v", b, again, err)
+		}
+	})
+}
+
+func TestExplainExitCode(t *testing.T) {
+	for output, want := range map[string]string{
+		"exit code 28":                            "an object is not media recoverable",
+		"rcdmqimg: exit code 68":                  "media recovery is not supported: the log is not linear",
+		"AMQ7084E: damaged\nexit code 132\n":      "an object is damaged",
+		"exit code 119 (QM1)":                     "the user is not authorised",
+		"exit code 7":                             "",
+		"exit code 1280":                          "",
+		"exit code 99999999999999999999999999999": "",
+		"exit codes":                              "",
+		"":                                        "",
+	} {
+		if got := explainExitCode(output); got != want {
+			t.Errorf("%q: %q, want %q", output, got, want)
+		}
+	}
+}

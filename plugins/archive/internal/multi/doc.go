@@ -1,0 +1,14 @@
+// Package multi plans the archiving and pruning of log extents on Multiplatforms.
+//
+// What is planned depends on LogManagement in qm.ini, which no strategy overrides:
+//
+//   - Manual: mqhk deletes the extents that the strategy does not need, archiving them
+//     first if required. The aggressive strategy only reports.
+//   - Archive: the queue manager removes an extent once it is superfluous and marked as
+//     archived. mqhk archives and marks extents.
+//   - Automatic, or a replicated log: the queue manager removes extents, and mqhk
+//     monitors the log.
+//
+// In the last two modes mqhk also archives extents that are needed for reasons unknown
+// to the queue manager: noted data backups, replay by another queue manager, and holds.
+package multi

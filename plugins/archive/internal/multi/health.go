@@ -1,0 +1,144 @@
+package multi
+
+import (
+	"fmt"
+	"math"
+	"sort"
+	"strings"
+
+	"github.com/mqhk/mqhk/internal/humanize"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// logFindings returns findings about the health of the log and its file system.
+func logFindings(facts observemulti.ExtentFacts, request plugins.Request) []finding.Finding {
+	var found []finding.Finding
+	add := func(code finding.Code, text string) {
+		if text != "" {
+			found = append(found, finding.New(code, "%s: %s", request.Target.Name, text))
+		}
+	}
+	add(finding.ActiveSpanLong, checkActiveSpan(facts.Log))
+	add(finding.LogFilling, checkLogUsage(facts.Log, request.Config.Int("log_percent")))
+	add(finding.FileSystemFilling, checkFileSystemUsage(facts.Log, request))
+	if suppressed := facts.Log.Suppressed; len(suppressed) > 0 {
+		add(finding.MessagesSuppressed, "qm.ini suppresses "+strings.Join(suppressed, ", ")+" in the error log")
+	}
+	add(finding.OthersMayDelete, checkPermissions(facts.Log))
+	return found
+}
+
+// checkActiveSpan warns if a restart would read more extents than there are primary
+// files. Secondary files are then in use, even on a linear log.
+func checkActiveSpan(log observemulti.Log) string {
+	_, restart, err := mq.ParseExtent(log.Restart)
+	_, current, errCurrent := mq.ParseExtent(log.Current)
+	if err != nil || errCurrent != nil || log.Primary <= 0 {
+		return ""
+	}
+	span := mq.ExtentDistance(restart, current) + 1
+	if span <= log.Primary {
+		return ""
+	}
+	text := fmt.Sprintf("a restart would read %s, %s to %s, but there are only %d primary files", humanize.Count(span, terms.Segment), log.Restart, log.Current, log.Primary)
+	if log.Secondary > 0 {
+		text += fmt.Sprintf(" and %d secondary files", log.Secondary)
+	}
+	return text
+}
+
+func checkLogUsage(log observemulti.Log, limit int64) string {
+	var full []string
+	if int64(log.InUse) >= limit {
+		full = append(full, fmt.Sprintf("%d%% of the primary log space is in use for restart recovery (LOGINUSE)", log.InUse))
+	}
+	if int64(log.Utilised) >= limit {
+		full = append(full, fmt.Sprintf("the recent workload needs %d%% of the primary log space (LOGUTIL)", log.Utilised))
+	}
+	return strings.Join(full, "; ")
+}
+
+// checkFileSystemUsage warns if usage of the log file system has reached
+// file_system_percent. The percentage is rounded up, as df does.
+func checkFileSystemUsage(log observemulti.Log, request plugins.Request) string {
+	if log.Size <= 0 {
+		return ""
+	}
+	used := float64(log.Size-log.Free) / float64(log.Size) * 100
+	if used < float64(request.Config.Int("file_system_percent")) {
+		return ""
+	}
+	text := fmt.Sprintf("the file system of %s is %.0f%% full, %s free", log.Directory, math.Ceil(used), humanize.Bytes(log.Free))
+	if log.Type == observemulti.Circular {
+		return text
+	}
+	return fmt.Sprintf("%s; run mqhk plan --need SIZE --target %s to see what can be deleted", text, request.Target)
+}
+
+// mqmGroup is the group that owns a queue manager's files.
+const mqmGroup = "mqm"
+
+// checkPermissions warns if anyone other than the owner and group mqm can delete files in
+// the log directory, and suggests a fix. Deleting requires only write permission on the
+// directory, unless the sticky bit is set. A group named after the owner is assumed to
+// have no other members. Unknown permissions, as on Windows, give no warning.
+func checkPermissions(log observemulti.Log) string {
+	mode := log.Mode
+	if mq.IsWindowsPath(log.Directory) || len(mode) < len("drwxrwxrwx") || mode[0] != 'd' || strings.ContainsRune("tT", rune(mode[9])) {
+		return ""
+	}
+	owner, group, hasGroup := strings.Cut(log.Owner, ":")
+	var users, remedy []string
+	if mode[8] == 'w' {
+		users, remedy = append(users, "every user"), append(remedy, "chmod o-w")
+	}
+	if mode[5] == 'w' && hasGroup && group != mqmGroup && group != owner && !observe.IsRootGroup(group) {
+		users, remedy = append(users, "the group "+group), append(remedy, "chgrp "+mqmGroup)
+	}
+	if len(users) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s can delete files in %s (%s, %s); to fix: %s", strings.Join(users, " and "), log.Directory, mode, log.Owner, strings.Join(remedy, ", "))
+}
+
+// archiveGapFindings reports a gap between the archived extents and those on the system.
+// A recovery that starts in the archive would stop at the gap.
+func (p planner) archiveGapFindings() []finding.Finding {
+	segments := p.manager.Inventory.Segments
+	from, need := len(segments), recovery.Need{}
+	for _, n := range p.manager.Inventory.Needs {
+		if n.Kind != recovery.DataBackup && n.Kind != recovery.Media {
+			continue
+		}
+		next := sort.Search(len(segments), func(i int) bool { return segments[i].From > n.From })
+		if at := max(next-1, 0); at < from {
+			from, need = at, n
+		}
+	}
+	copied := make(map[recovery.SegmentID]bool)
+	for _, c := range p.manager.Inventory.Copies {
+		copied[c.Segment] = copied[c.Segment] || c.Verified
+	}
+	first, gap := "", ""
+	for _, s := range segments[from:] {
+		switch {
+		case s.State != recovery.Absent && gap == "":
+			return nil
+		case s.State != recovery.Absent:
+			return []finding.Finding{finding.New(finding.ArchiveBroken, "%s: the archived extents starting at %s have a gap: %s is in no "+
+				"store, so recovery from before it (%s, %s) would stop there",
+				p.request.Target.Name, first, gap, need.Kind, need.Source)}
+		case copied[s.ID] && first == "":
+			first = s.ID.Name
+		case !copied[s.ID] && first != "" && gap == "":
+			gap = s.ID.Name
+		}
+	}
+	return nil
+}

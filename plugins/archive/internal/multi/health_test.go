@@ -1,0 +1,118 @@
+package multi
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+func newRequest(t *testing.T, settings map[string]any) plugins.Request {
+	t.Helper()
+	config, err := schema.New(schema.Schema{Fields: Fields()}, settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plugins.Request{Config: config, Round: 1, Target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms},
+		Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
+}
+
+func TestLogFindings(t *testing.T) {
+	healthy := observemulti.Log{Directory: "/log/active", Owner: "mqm:mqm", Mode: "drwxrws---", InUse: -1, Utilised: -1,
+		Current: "S0000002.LOG", Restart: "S9999999.LOG", Primary: 4, Secondary: 2, Size: 1000, Free: 201}
+	tests := []struct {
+		name   string
+		change func(*observemulti.Log)
+		want   string // "code: text", or empty for no finding
+	}{
+		{"healthy", func(*observemulti.Log) {}, ""},
+		{"no data", func(l *observemulti.Log) { *l = observemulti.Log{InUse: -1, Utilised: -1} }, ""},
+		{"one extent more than primary files, across the wrap", func(l *observemulti.Log) { l.Restart = "S9999998.LOG" },
+			"active-span-long: a restart would read 5 extents, S9999998.LOG to S0000002.LOG, but there are only 4 primary files and 2 secondary files"},
+		{"secondary files unknown", func(l *observemulti.Log) { l.Primary, l.Secondary = 3, 0 }, "active-span-long: but there are only 3 primary files"},
+		{"no restart point", func(l *observemulti.Log) { l.Restart, l.Primary = "", 1 }, ""},
+		{"in use", func(l *observemulti.Log) { l.InUse, l.Utilised = 80, 79 }, "log-filling: 80% of the primary log space is in use for restart recovery (LOGINUSE)"},
+		{"utilisation over 100%", func(l *observemulti.Log) { l.InUse, l.Utilised = 79, 112 }, "log-filling: the recent workload needs 112% of the primary log space (LOGUTIL)"},
+		{"file system", func(l *observemulti.Log) { l.Free = 200 }, "file-system-filling: the file system of /log/active is 80% full, 200 B free; run mqhk plan --need SIZE --target multiplatforms/QM1 to see what can be deleted"},
+		{"file system, rounded up", func(l *observemulti.Log) { l.Free = 191 }, "file-system-filling: the file system of /log/active is 81% full"},
+		{"full", func(l *observemulti.Log) { l.Free = 0 }, "file-system-filling: is 100% full"},
+		{"messages", func(l *observemulti.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "messages-suppressed: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
+		{"world-writable", func(l *observemulti.Log) { l.Mode = "drwxrwxrwx" }, "others-may-delete: every user can delete files in /log/active (drwxrwxrwx, mqm:mqm); to fix: chmod o-w"},
+		{"world-writable, sticky", func(l *observemulti.Log) { l.Mode = "drwxrwxrwt" }, ""},
+		{"another group", func(l *observemulti.Log) { l.Owner = "mqm:staff" }, "others-may-delete: the group staff can delete files in /log/active (drwxrws---, mqm:staff); to fix: chgrp mqm"},
+		{"root's own group", func(l *observemulti.Log) { l.Owner = "root:root" }, ""},
+		{"the owner's own group", func(l *observemulti.Log) { l.Owner = "mqhk:mqhk" }, ""},
+		{"group mqm, other owner", func(l *observemulti.Log) { l.Owner = "root:mqm" }, ""},
+		{"another group, sticky", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxrws--T" }, ""},
+		{"another group, read-only", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxr-x---" }, ""},
+		{"group unknown", func(l *observemulti.Log) { l.Owner = "mqm" }, ""},
+		{"both", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxrwxrwx" }, "others-may-delete: every user and the group staff can delete files in /log/active (drwxrwxrwx, mqm:staff); to fix: chmod o-w, chgrp mqm"},
+		{"no directory", func(l *observemulti.Log) { l.Mode = "-rwxrwxrwx" }, ""},
+		{"mode with ACL suffix", func(l *observemulti.Log) { l.Mode = "drwxrwxrwx+" }, "others-may-delete: every user"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			log := healthy
+			test.change(&log)
+			found := logFindings(observemulti.ExtentFacts{Log: log}, newRequest(t, nil))
+			if test.want == "" {
+				if len(found) > 0 {
+					t.Errorf("%v", found)
+				}
+				return
+			}
+			code, text, _ := strings.Cut(test.want, ": ")
+			if len(found) != 1 || string(found[0].Code) != code || !strings.Contains(found[0].Text, text) || !strings.HasPrefix(found[0].Text, "QM1: ") {
+				t.Errorf("%v\nwant %s", found, test.want)
+			}
+		})
+	}
+}
+
+// A gap in the archive is reported only if a required range starts before it.
+func TestArchiveGap(t *testing.T) {
+	const absent, online = recovery.Absent, recovery.Online
+	tests := []struct {
+		name   string
+		states []recovery.State
+		from   recovery.Position
+		kind   recovery.NeedKind
+		copies []int
+		want   string // the missing extent; empty if none
+	}{
+		{"no copies needed", []recovery.State{online, online, online, recovery.Current}, 1, recovery.DataBackup, nil, ""},
+		{"contiguous", []recovery.State{absent, absent, online, recovery.Current}, 1, recovery.DataBackup, []int{100, 101}, ""},
+		{"gap in the middle", []recovery.State{absent, absent, absent, online, recovery.Current}, 1, recovery.DataBackup, []int{100, 102}, "S0000101.LOG"},
+		{"gap at the end", []recovery.State{absent, absent, online, recovery.Current}, 1, recovery.Media, []int{100}, "S0000101.LOG"},
+		{"damaged copy", []recovery.State{absent, absent, online, recovery.Current}, 1, recovery.Media, []int{100, -101}, "S0000101.LOG"},
+		{"range starts after the archive", []recovery.State{absent, absent, online, recovery.Current}, 3, recovery.DataBackup, []int{100}, ""},
+		{"gap before the range", []recovery.State{absent, absent, absent, online, recovery.Current}, 3, recovery.DataBackup, []int{100, 102}, ""},
+		{"no copies at all", []recovery.State{absent, absent, online, recovery.Current}, 1, recovery.DataBackup, nil, ""},
+		{"range starts before the first extent", []recovery.State{absent, absent, online, recovery.Current}, 0, recovery.DataBackup, []int{100}, "S0000101.LOG"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			facts := newLog(100+len(test.states)-2, test.states...)
+			facts.Inventory.Needs = append(facts.Inventory.Needs, recovery.Need{Kind: test.kind, From: test.from, Source: "note 17"})
+			for _, n := range test.copies {
+				facts.Inventory.Copies = append(facts.Inventory.Copies, recovery.Copy{Segment: extentID(max(n, -n)), Store: "vault", Verified: n > 0})
+			}
+			found := decide(facts, newRequest(t, nil)).archiveGapFindings()
+			if test.want == "" {
+				if len(found) > 0 {
+					t.Errorf("%v", found)
+				}
+				return
+			}
+			if len(found) != 1 || found[0].Code != finding.ArchiveBroken ||
+				!strings.Contains(found[0].Text, "the archived extents starting at S0000100.LOG have a gap: "+test.want+" is in no store") {
+				t.Errorf("%v", found)
+			}
+		})
+	}
+}

@@ -1,0 +1,93 @@
+package multi
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// imageCommand records media images.
+const imageCommand = "rcdmqimg"
+
+// imagePlan plans media images in the first round of a run, and reports their failure
+// in later rounds.
+func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) recoverypoint.ImagePlan {
+	if p.request.Config.Bool("record_images") && p.request.Round > 1 {
+		return recoverypoint.ImagePlan{Findings: p.imagesFailed()}
+	}
+	log := p.facts.Log
+	images := recoverypoint.ImagePlanner{
+		Terms: terms,
+		// Images could fill an active log that is nearly full, which rolls back units of work.
+		Blockers:    []finding.Code{finding.LogFilling, finding.ActiveSpanLong},
+		NewSegments: p.writtenSinceSeen,
+		Space: func() (observe.PoolSpace, error) {
+			if log.Size <= 0 {
+				return observe.PoolSpace{}, errors.New("the size of the log file system was not reported")
+			}
+			return observe.PoolSpace{Size: log.Size, Free: log.Free}, nil
+		},
+		Actions: func(reason string) ([]plugins.Action, error) { return []plugins.Action{p.imageAction(reason)}, nil },
+	}
+	if log.Type != observemulti.Linear {
+		images.Unsupported = fmt.Sprintf("the log is %s: the queue manager records images itself or needs none", log.Type)
+	}
+	return images.Plan(ctx, decision, p.request, p.host)
+}
+
+// writtenSinceSeen counts the extents started since a run first saw the media recovery
+// point in its current extent, using that run's restart recovery point as the log's
+// position at the time. If no run saw it move, all extents count.
+func (p planner) writtenSinceSeen(media recovery.Need) int {
+	since, known := recoverypoint.UnchangedSince(p.facts.Seen, media)
+	if !known || !p.hasMoved(media) {
+		return len(p.facts.Extents)
+	}
+	at := slices.IndexFunc(p.facts.Seen, func(s observe.Sighting) bool { return s.Kind == recovery.Restart && !s.At.Before(since) })
+	if at < 0 {
+		return len(p.facts.Extents)
+	}
+	from, okFrom := extentNumber(p.facts.Seen[at].Segment)
+	to, okTo := extentNumber(p.facts.Log.Current)
+	if !okFrom || !okTo {
+		return len(p.facts.Extents)
+	}
+	return max(0, mq.ExtentDistance(from, to))
+}
+
+// imageAction returns the rcdmqimg command, with the baseline that Confirm needs. The
+// asterisk is quoted to keep a shell from expanding it.
+func (p planner) imageAction(reason string) plugins.Action {
+	name := p.request.Target.Name
+	baseline := imageBaseline{media: p.facts.Log.Media, current: p.facts.Log.Current, zone: p.request.Target.Zone}
+	return plugins.Action{
+		ID: string(plugins.KindCommand) + "-1", QueueManager: name, Kind: plugins.KindCommand,
+		Command: plugins.Command{Language: mq.CTL, QueueManager: name, Text: fmt.Sprintf(`%s -m %s -t all "*"`, imageCommand, name)},
+		Object:  name, Items: baseline.items(), Reason: reason, Within: p.request.Config.Duration("images_within"),
+	}
+}
+
+// imagesFailed reports images of an earlier round that failed or whose outcome is unknown.
+func (p planner) imagesFailed() []finding.Finding {
+	for _, result := range p.request.Earlier {
+		if !strings.HasPrefix(result.Action, string(plugins.KindCommand)+"-") || result.State == plugins.Done {
+			continue
+		}
+		text := result.Evidence
+		if meaning := explainExitCode(text); meaning != "" {
+			text += ": " + meaning
+		}
+		return []finding.Finding{finding.New(finding.ImagesFailed, "%s: rcdmqimg: %s: %s", p.request.Target.Name, result.State, text)}
+	}
+	return nil
+}

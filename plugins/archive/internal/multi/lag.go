@@ -1,0 +1,161 @@
+package multi
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/internal/humanize"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// notMovingCodes maps each recovery point to the finding that reports its lag.
+var notMovingCodes = map[recovery.NeedKind]finding.Code{recovery.Restart: finding.RestartNotMoving, recovery.Media: finding.MediaNotMoving}
+
+// pointFindings reports recovery points that lag behind, the units of work or queues that
+// hold them back, and queues without a recent media image.
+func (p planner) pointFindings(ctx context.Context) []finding.Finding {
+	var found []finding.Finding
+	var pins []observe.Pin
+	mediaLags := false
+	name := p.request.Target.Name
+	for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
+		need, behind, known := recoverypoint.Oldest(p.manager.Inventory, kind)
+		if !known || !p.hasCurrentExtent() {
+			continue
+		}
+		text, isLagging := p.checkLag(ctx, need, behind)
+		if isLagging {
+			mediaLags = mediaLags || kind == recovery.Media
+			found = append(found, finding.New(notMovingCodes[kind], "%s: %s", name, text))
+		} else if kind != recovery.Restart || !p.restartPrecedesMedia() {
+			continue
+		}
+		if pins == nil {
+			pins = observe.ReadPins(ctx, p.host, p.request.Target)
+		}
+		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, need, pins)...)
+	}
+	if queues := p.queuesWithoutImage(ctx, mediaLags); len(queues) > 0 {
+		found = append(found, finding.New(finding.NeverImaged, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")))
+	}
+	return found
+}
+
+// hasCurrentExtent reports whether the current extent, from which lag is measured, is
+// known.
+func (p planner) hasCurrentExtent() bool {
+	return slices.ContainsFunc(p.manager.Inventory.Segments, func(s recovery.Segment) bool { return s.State == recovery.Current })
+}
+
+// checkLag describes a recovery point's position and reports whether it lags too far
+// behind or has stayed in one extent too long while newer ones were started. The duration
+// comes from earlier runs, because an extent's modification time does not show when the
+// recovery point reached it.
+func (p planner) checkLag(ctx context.Context, need recovery.Need, behind int) (string, bool) {
+	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", need.Kind, humanize.Count(behind, terms.Segment), need.Name, need.Source)
+	since, hasHistory := recoverypoint.UnchangedSince(p.facts.Seen, need)
+	neverMoved := need.Kind == recovery.Media && behind > 0 && !p.hasMoved(need)
+	var created time.Time
+	if neverMoved {
+		// The recovery point may still be at the start of the log because no image was
+		// due yet. The extent name does not show this, because extent numbers wrap.
+		created, neverMoved = observe.ReadCreated(ctx, p.host, p.request.Target)
+		if neverMoved && p.age(created) < p.request.Config.Duration("not_moving") {
+			return text, false
+		}
+	}
+	old := false
+	switch {
+	case hasHistory:
+		text += fmt.Sprintf("; it has not moved since %s (%s)", since.Format(time.RFC3339), recoverypoint.FormatAge(p.age(since)))
+		old = p.age(since) > p.request.Config.Duration("not_moving")
+	case neverMoved:
+		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)", p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
+	}
+	return text, behind > 0 && old || int64(behind) > p.request.Config.Int("behind")
+}
+
+// formatCreated formats the queue manager's creation time. If the target's time zone is
+// unknown, [observe.ReadCreated] has subtracted an hour.
+func (p planner) formatCreated(created time.Time) string {
+	text := created.Format(time.RFC3339)
+	if p.request.Target.Zone == "" {
+		text += " or up to an hour later (the target's time zone is unknown)"
+	}
+	return text
+}
+
+// restartPrecedesMedia reports whether the restart recovery point is older than the media
+// recovery point. A unit of work then holds it, and images would not help.
+func (p planner) restartPrecedesMedia() bool {
+	restart, _, knownRestart := recoverypoint.Oldest(p.manager.Inventory, recovery.Restart)
+	media, _, knownMedia := recoverypoint.Oldest(p.manager.Inventory, recovery.Media)
+	return knownRestart && knownMedia && restart.From < media.From
+}
+
+// hasMoved reports whether an earlier run saw the recovery point in another extent.
+func (p planner) hasMoved(need recovery.Need) bool {
+	return slices.ContainsFunc(p.facts.Seen, func(s observe.Sighting) bool { return s.Kind == need.Kind && s.Segment != need.Name })
+}
+
+// age returns the time from at to the observation, or 0 if the observation time is
+// unknown.
+func (p planner) age(at time.Time) time.Duration {
+	if p.manager.Inventory.Observed.IsZero() {
+		return 0
+	}
+	return p.manager.Inventory.Observed.Sub(at)
+}
+
+// dynamicQueueName matches generated names of temporary dynamic queues, which cannot have
+// a media image.
+var dynamicQueueName = regexp.MustCompile(`[0-9A-F]{16}$`)
+
+// queuesWithoutImage lists queues that have no media image and, if mediaLags is set,
+// those whose image is in the oldest extent. Without the lag that is normal: after
+// pruning, some queue's image is always there. Queues with IMGRCOVQ(NO) need no image.
+func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []string {
+	if p.facts.Log.Type != observemulti.Linear && p.facts.Log.Type != observemulti.Replicated || len(p.facts.Extents) == 0 {
+		return nil
+	}
+	loads, err := observe.ReadQueueLoads(ctx, p.host, p.request.Target)
+	if err != nil {
+		return nil
+	}
+	var names []string
+	more := 0
+	for _, q := range loads {
+		if !q.ImageTold || q.Recoverable == "NO" || !p.lacksImage(q, mediaLags) {
+			continue
+		}
+		if len(names) == maxListedQueues {
+			more++
+			continue
+		}
+		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
+	}
+	if more > 0 {
+		names = append(names, humanize.Count(more, "more queue"))
+	}
+	return names
+}
+
+const maxListedQueues = 5
+
+func (p planner) lacksImage(q observe.QueueLoad, mediaLags bool) bool {
+	if q.Image == "" {
+		return q.Recoverable != "" && !dynamicQueueName.MatchString(q.Name)
+	}
+	_, number, err := mq.ParseExtent(q.Image)
+	return err == nil && mediaLags && mq.ExtentDistance(p.facts.Extents[0].Number, number) <= 0
+}

@@ -1,0 +1,145 @@
+package multi
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+)
+
+// cannedQuerier maps prefixes of query text to responses.
+type cannedQuerier map[string]string
+
+func (a cannedQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	for text, body := range a {
+		if strings.HasPrefix(q.Text, text) {
+			return mq.Answer{Body: []byte(body)}, nil
+		}
+	}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
+}
+
+// If the time zone is unknown, the message must show that the creation time is
+// approximate.
+func TestFormatCreated(t *testing.T) {
+	created := time.Date(2026, 1, 5, 5, 0, 0, 0, time.UTC)
+	for zone, want := range map[string]string{
+		"UTC": "2026-01-05T05:00:00Z", "": "2026-01-05T05:00:00Z or up to an hour later (the target's time zone is unknown)",
+	} {
+		var p planner
+		p.request.Target.Zone = zone
+		if got := p.formatCreated(created); got != want {
+			t.Errorf("zone %q: %s", zone, got)
+		}
+	}
+}
+
+// A recovery point lags by its distance from the current extent or by the time it has
+// stayed in one extent. The media recovery point of a young log does not lag, because no
+// image was due yet.
+func TestCheckLag(t *testing.T) {
+	now := time.Date(2026, 5, 28, 0, 0, 0, 0, time.UTC)
+	ago := func(days int) time.Time { return now.AddDate(0, 0, -days) }
+	seen := func(kind recovery.NeedKind, extent int, days int) observe.Sighting {
+		return observe.Sighting{At: ago(days), Kind: kind, Segment: mq.ExtentName(extent)}
+	}
+	const media, restart = recovery.Media, recovery.Restart
+	young, old := "QMNAME(QM1) QMID(QM1_2026-05-22_08.00.00)", "QMNAME(QM1) QMID(QM1_2026-05-02_08.00.00)"
+	tests := []struct {
+		name   string
+		kind   recovery.NeedKind
+		behind int
+		seen   []observe.Sighting
+		status string
+		lags   bool
+		want   string
+	}{
+		{"near", media, 20, nil, "", false, "the media recovery point is 20 extents behind the current extent (S0000100.LOG, MEDIALOG)"},
+		{"far", media, 21, nil, "", true, "the media recovery point is 21 extents behind"},
+		{"far, restart", restart, 21, nil, "", true, "the restart recovery point is 21 extents behind"},
+		{"far, in a young log", media, 21, nil, young, false, ""},
+		{"far, in a young log, restart", restart, 21, nil, young, true, ""},
+		{"far, in a young log, has moved before", media, 21, []observe.Sighting{seen(media, 99, 1), seen(media, 100, 0)}, young, true, ""},
+		{"far, in an old log", media, 21, nil, old, true, "no run has seen it move, and the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
+		{"near, in an old log", media, 1, nil, old, false, "the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
+		{"stalled, in an old log", media, 1, []observe.Sighting{seen(media, 100, 8)}, old, true, "; it has not moved since 2026-05-20T00:00:00Z (8 days)"},
+		{"stalled", media, 1, []observe.Sighting{seen(media, 99, 9), seen(media, 100, 8)}, "", true, "1 extent behind the current extent (S0000100.LOG, MEDIALOG); it has not moved since 2026-05-20T00:00:00Z (8 days)"},
+		{"stalled, restart", restart, 1, []observe.Sighting{seen(restart, 100, 8)}, "", true, "since 2026-05-20T00:00:00Z"},
+		{"stalled up to the limit", media, 1, []observe.Sighting{seen(media, 99, 9), seen(media, 100, 7)}, "", false, "(7 days)"},
+		{"moved away and back", media, 1, []observe.Sighting{seen(media, 100, 9), seen(media, 99, 8), seen(media, 100, 2)}, "", false, "(2 days)"},
+		{"only the other recovery point stalled", media, 1, []observe.Sighting{seen(restart, 100, 8)}, "", false, ""},
+		{"stalled, no newer extents", media, 0, []observe.Sighting{seen(media, 99, 9), seen(media, 100, 8)}, "", false, ""},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			facts := newLog(100, recovery.Online, recovery.Online, recovery.Current)
+			facts.Seen, facts.Inventory.Observed = test.seen, now
+			p := decide(facts, newRequest(t, nil))
+			p.request.Target.Zone = "UTC"
+			p.host = plantest.NewHost(cannedQuerier{"DISPLAY QMGR QMID": test.status})
+			text, isLagging := p.checkLag(t.Context(), recovery.Need{Kind: test.kind, Name: "S0000100.LOG", Source: "MEDIALOG"}, test.behind)
+			if isLagging != test.lags || !strings.Contains(text, test.want) {
+				t.Errorf("%v: %s\nwant %v: %s", isLagging, text, test.lags, test.want)
+			}
+		})
+	}
+}
+
+// Queues that cannot have an image, or need none, are not listed.
+func TestQueuesWithoutImage(t *testing.T) {
+	const status = "QUEUE(DEEP) CURDEPTH(9) MEDIALOG(S0000100.LOG)\n" +
+		"QUEUE(OLDER) CURDEPTH(1) MEDIALOG(S0000099.LOG)\n" +
+		"QUEUE(NEWER) CURDEPTH(1) MEDIALOG(S0000101.LOG)\n" +
+		"QUEUE(NEVER) CURDEPTH(2) MEDIALOG( )\n" +
+		"QUEUE(NOT.ASKED) CURDEPTH(3) MEDIALOG( )\n" +
+		"QUEUE(AMQ.65A0B1C221034801) CURDEPTH(0) MEDIALOG( )\n" +
+		"QUEUE(NOT.TOLD) CURDEPTH(0)\n" +
+		"QUEUE(PLAIN) CURDEPTH(4) MEDIALOG(S0000100.LOG)\n"
+	const local = "QUEUE(DEEP) IMGRCOVQ(QMGR)\nQUEUE(OLDER) IMGRCOVQ(YES)\nQUEUE(NEVER) IMGRCOVQ(YES)\nQUEUE(AMQ.65A0B1C221034801) IMGRCOVQ(QMGR)\nQUEUE(NOT.TOLD) IMGRCOVQ(YES)\nQUEUE(PLAIN) IMGRCOVQ(NO)\n"
+	facts := newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
+	p := decide(facts, newRequest(t, nil))
+	p.host = plantest.NewHost(cannedQuerier{"DISPLAY QSTATUS": status, "DISPLAY QLOCAL": local})
+	for isLagging, want := range map[bool]string{false: "NEVER (depth 2)", true: "DEEP (depth 9), OLDER (depth 1), NEVER (depth 2)"} {
+		if got := strings.Join(p.queuesWithoutImage(t.Context(), isLagging), ", "); got != want {
+			t.Errorf("late %v: %s, want %s", isLagging, got, want)
+		}
+	}
+	p.facts.Log.Type = observemulti.Circular
+	if got := p.queuesWithoutImage(t.Context(), true); len(got) > 0 {
+		t.Errorf("on a circular log: %v", got)
+	}
+	p.facts.Log.Type, p.host = observemulti.Linear, plantest.SilentHost()
+	if got := p.queuesWithoutImage(t.Context(), true); len(got) > 0 {
+		t.Errorf("without a response: %v", got)
+	}
+	var many strings.Builder
+	for _, name := range []string{"A", "B", "C", "D", "E", "F", "G"} {
+		many.WriteString("QUEUE(" + name + ") CURDEPTH(0) MEDIALOG(S0000100.LOG)\n")
+	}
+	p.host = plantest.NewHost(cannedQuerier{"DISPLAY QSTATUS": many.String()})
+	if got := p.queuesWithoutImage(t.Context(), true); len(got) != 6 || got[5] != "2 more queues" {
+		t.Errorf("%v", got)
+	}
+}
+
+// If the restart recovery point is older than the media recovery point, its unit of work
+// is reported even without lag, because images would not help.
+func TestRestartOlderThanMedia(t *testing.T) {
+	facts := newLog(103, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
+	facts.Inventory.Needs[0].From, facts.Inventory.Needs[0].Name = 2, "S0000101.LOG"
+	p := decide(facts, newRequest(t, nil))
+	p.host = plantest.NewHost(cannedQuerier{"DISPLAY CONN": "CONN(A1) APPLTAG(batch) UOWLOG(S0000101.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(21.14.03)\n"})
+	found := p.pointFindings(t.Context())
+	want := finding.New(finding.PinnedByUnit, "QM1: the restart recovery point is held at S0000101.LOG by unit of work of connection A1 (batch, started 2026-05-27 21.14.03)")
+	if !slices.Equal(found, []finding.Finding{want}) {
+		t.Errorf("%v", found)
+	}
+}

@@ -1,0 +1,55 @@
+package multi
+
+import (
+	"context"
+
+	observemulti "github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+var terms = recoverypoint.Terms{
+	Segment:      "extent",
+	Current:      "the current extent",
+	RestartPoint: "restart recovery point",
+	Storage:      "log file system",
+}
+
+// Plan plans the log extents of one queue manager. If the task records media images, the
+// first round plans them ahead of the deletes, which do not wait for them, and requests a
+// second round. That round reads the log again and plans the deletes that the images made
+// possible.
+func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+	host.Progress(0, 0, "reading the log of "+request.Target.Name)
+	facts, err := observemulti.ReadExtents(ctx, host, request.Target)
+	if err != nil {
+		return plugins.Plan{}, err
+	}
+	host.Log().Debug("log read", "extents", len(facts.Extents), "reuse", len(facts.Reuse), "open", len(facts.Inventory.Open))
+	facts.Inventory.Open = append(facts.Inventory.Open, logFindings(facts, request)...)
+	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Promise)
+	manager := decision.Managers[0]
+	p := planner{facts: facts, manager: manager, request: request, host: host}
+	images := p.imagePlan(ctx, decision)
+	plan := plugins.Plan{
+		Decision: decision,
+		Actions:  append(images.Actions, p.actions()...),
+		Again:    len(images.Actions) > 0,
+	}
+	plan.Findings = append(plan.Findings, facts.Inventory.Open...)
+	plan.Findings = append(plan.Findings, p.removerFindings()...)
+	plan.Findings = append(plan.Findings, p.pointFindings(ctx)...)
+	plan.Findings = append(plan.Findings, p.archiveGapFindings()...)
+	plan.Findings = append(plan.Findings, images.Findings...)
+	host.Progress(1, 1, "planned")
+	return plan, ctx.Err()
+}
+
+// planner holds the observed log and the retention decision for one plan.
+type planner struct {
+	facts   observemulti.ExtentFacts
+	manager recovery.ManagerDecision
+	request plugins.Request
+	host    plugins.Host
+}

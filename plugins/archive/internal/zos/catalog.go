@@ -1,0 +1,74 @@
+package zos
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+)
+
+// catalogFindings reports differences between the BSDS and the catalog. MQ reads only
+// data sets listed in the BSDS, and mqhk does not touch any others.
+func (p *planner) catalogFindings(log *archives.Log) []finding.Finding {
+	found := p.uncataloguedFindings(log)
+	if n := len(log.Strays); n > 0 {
+		found = append(found, p.newFinding(finding.ArchiveNotInBSDS, "%s: %s catalogued under its archive prefixes but not in any "+
+			"BSDS of the group; MQ and mqhk ignore such data sets",
+			log.Member, dataSetsAre(n, log.Strays[0].Name, log.Strays[n-1].Name)))
+	}
+	return found
+}
+
+// uncataloguedFindings reports data sets that are in the BSDS but not in the catalog.
+// This is critical only if a needed range has no readable copy left.
+func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
+	if len(log.Uncatalogued) == 0 {
+		return nil
+	}
+	index := make(map[string]int, len(log.DataSets))
+	for i := range log.DataSets {
+		index[log.DataSets[i].DataSet] = i
+	}
+	var lost, single, active, old []string
+	for _, entry := range log.Uncatalogued {
+		i, listed := index[entry.DataSet]
+		switch {
+		case !listed && !isUnneededRange(log, entry): // its records are still in an active log
+			active = append(active, entry.DataSet)
+		case !listed || !log.DataSets[i].Needed:
+			old = append(old, entry.DataSet)
+		case log.DataSets[i].Other >= 0:
+			single = append(single, entry.DataSet)
+		default:
+			lost = append(lost, entry.DataSet)
+		}
+	}
+	var found []finding.Finding
+	add := func(severity finding.Severity, names []string, consequence string) {
+		if n := len(names); n > 0 {
+			found = append(found, p.findingWithSeverity(severity, finding.ArchiveNotCatalogued, "%s: %s in the BSDS but not catalogued: %s", log.Member, dataSetsAre(n, names[0], names[n-1]), consequence))
+		}
+	}
+	add(finding.Critical, lost, "this range is needed for recovery and has no other readable copy")
+	add(finding.Warning, single, "this range is needed for recovery and has only one copy left")
+	add(finding.Warning, active, "this range exists only in active log data sets, which will be overwritten")
+	add(finding.Info, old, "this range is not needed for recovery")
+	return found
+}
+
+// isUnneededRange reports whether another data set holds entry's range and is not needed
+// for recovery.
+func isUnneededRange(log *archives.Log, entry bsds.Log) bool {
+	i := slices.IndexFunc(log.DataSets, func(d archives.DataSet) bool { return d.Start == entry.Start && d.End == entry.End })
+	return i >= 0 && !log.DataSets[i].Needed
+}
+
+// dataSetsAre returns the subject and verb of a sentence about n data sets.
+func dataSetsAre(n int, first, last string) string {
+	if n == 1 {
+		return first + " is"
+	}
+	return fmt.Sprintf("%d data sets, %s to %s, are", n, first, last)
+}

@@ -1,0 +1,279 @@
+package zos
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// healthyGroup returns a group of three members with 24 archived ranges each. Page set
+// and structure backups need the newest few. No data set is under retention.
+func healthyGroup(tb testing.TB) *observezos.Group {
+	tb.Helper()
+	g := zostest.Group(zostest.Size{})
+	zostest.NotePageSets(&g, 6)
+	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
+	return &g
+}
+
+func forEachEntry(g *observezos.Group, change func(e *idcams.NonVSAM)) {
+	for m := range g.Members {
+		for i := range g.Members[m].Archives.NonVSAM {
+			change(&g.Members[m].Archives.NonVSAM[i])
+		}
+	}
+}
+
+// catalogEntry returns the catalog entry of an archive log of the first member.
+func catalogEntry(tb testing.TB, g *observezos.Group, logCopy, number int) *idcams.NonVSAM {
+	tb.Helper()
+	name := dataSetName(logCopy, number)
+	for i := range g.Members[0].Archives.NonVSAM {
+		if e := &g.Members[0].Archives.NonVSAM[i]; e.Name == name {
+			return e
+		}
+	}
+	tb.Fatal("no ", name)
+	return nil
+}
+
+var firstMemberBSDS = sync.OnceValue(func() *bsds.Print { return zostest.Group(zostest.Size{}).Members[0].BSDS })
+
+// dataSetName returns the name of an archive log of the first member of healthyGroup.
+func dataSetName(logCopy, number int) string {
+	return firstMemberBSDS().Archive[logCopy-1][number-1].DataSet
+}
+
+// planGroup plans g and validates the plan's charts.
+func planGroup(tb testing.TB, g *observezos.Group, request plugins.Request) plugins.Plan {
+	tb.Helper()
+	plan := buildPlan(g, archives.Of(g, backupRules(request)), request)
+	if err := plugins.CheckPictures(plan.Pictures); err != nil {
+		tb.Error(err)
+	}
+	return plan
+}
+
+// verdictOf returns the verdict for an archive log of the first member.
+func verdictOf(tb testing.TB, plan plugins.Plan, logCopy, number int) recovery.Verdict {
+	tb.Helper()
+	m := plan.Decision.Managers[0]
+	for i, s := range m.Inventory.Segments {
+		if s.ID.Name == dataSetName(logCopy, number) {
+			return m.Verdicts[i]
+		}
+	}
+	tb.Fatal("no ", dataSetName(logCopy, number))
+	return recovery.Verdict{}
+}
+
+// Unneeded archive logs are deleted oldest first, one copy per run. Everything from range
+// 16, three ranges before the page set backup, is needed.
+func TestDeletesOneCopyPerRun(t *testing.T) {
+	g := healthyGroup(t)
+	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+	first := plantest.ArchiveLogs(plan)
+	if !strings.HasPrefix(first, "2:1 2:2 ") || strings.Contains(first, "1:") || plantest.Severity(plan, finding.ArchivesStay) != "info" {
+		t.Fatalf("%s\n%v", first, plan.Findings)
+	}
+	if v := verdictOf(t, plan, 2, 1); v.Kind != recovery.Delete || v.Reason != "not-needed" || v.Why != "not needed for recovery" {
+		t.Errorf("%+v", v)
+	}
+	if v := verdictOf(t, plan, 1, 1); v.Kind != recovery.Keep || v.Reason != reasonOtherCopy {
+		t.Errorf("%+v", v)
+	}
+	if v := verdictOf(t, plan, 1, 24); v.Kind != recovery.Keep || !strings.HasPrefix(v.Reason, "needed-") {
+		t.Errorf("%+v", v)
+	}
+	missing := map[string]bool{}
+	for _, a := range plan.Actions {
+		if a.Kind != plugins.KindDelete || a.Fingerprint == "" || a.Store != "" || a.Command != (plugins.Command{}) || a.Object != a.Segment.Name {
+			t.Errorf("%+v", a)
+		}
+		missing[a.Segment.Name] = true
+	}
+	uncatalogue(g, missing)
+	next := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)))
+	if want := strings.ReplaceAll(first, "2:", "1:"); next != want {
+		t.Errorf("in the next run %s, want %s", next, want)
+	}
+}
+
+// uncatalogue removes data sets from the catalog but not from the BSDS, as a delete does.
+func uncatalogue(g *observezos.Group, missing map[string]bool) {
+	for m := range g.Members {
+		a := &g.Members[m].Archives
+		a.NonVSAM = slices.DeleteFunc(slices.Clone(a.NonVSAM), func(e idcams.NonVSAM) bool {
+			if missing[e.Name] {
+				a.Missing = append(a.Missing, e.Name)
+			}
+			return missing[e.Name]
+		})
+	}
+}
+
+// An unneeded data set is kept if the catalog shows it on tape, on unknown volumes or
+// under retention.
+func TestCatalogEntryDecidesVerdict(t *testing.T) {
+	disk := []idcams.Volume{{Serial: "MQA001", Device: "3010200F"}}
+	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
+	until := func(day time.Time) idcams.Expiration { return idcams.Expiration{Known: true, Day: day} }
+	cases := map[string]struct {
+		change func(e *idcams.NonVSAM)
+		move   bool
+		kind   recovery.VerdictKind
+		reason string
+		why    string
+	}{
+		"on disk":               {func(*idcams.NonVSAM) {}, false, recovery.Delete, "not-needed", ""},
+		"on tape":               {func(e *idcams.NonVSAM) { e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}} }, false, recovery.Keep, archives.ReasonTape, "tape management"},
+		"a volume on tape":      {func(e *idcams.NonVSAM) { e.Volumes = append(disk, idcams.Volume{Serial: "T1", Device: "78048083"}) }, false, recovery.Keep, archives.ReasonTape, ""},
+		"unknown device":        {func(e *idcams.NonVSAM) { e.Volumes[0].Device = "00000000" }, false, recovery.Keep, archives.ReasonVolumesUnknown, ""},
+		"no volumes":            {func(e *idcams.NonVSAM) { e.Volumes = nil }, false, recovery.Keep, archives.ReasonVolumesUnknown, ""},
+		"migrated":              {func(e *idcams.NonVSAM) { e.Volumes[0].Serial = "MIGRAT" }, false, recovery.Delete, "not-needed", "without recalling"},
+		"migrated to tape":      {func(e *idcams.NonVSAM) { e.Volumes[0] = idcams.Volume{Serial: "MIGRAT", Device: "78048083"} }, false, recovery.Delete, "not-needed", "without recalling"},
+		"expired today":         {func(e *idcams.NonVSAM) { e.Expiration = until(today) }, false, recovery.Delete, "not-needed", ""},
+		"expires tomorrow":      {func(e *idcams.NonVSAM) { e.Expiration = until(today.AddDate(0, 0, 1)) }, false, recovery.Keep, archives.ReasonRetained, "from 2026-05-29 on"},
+		"never expires":         {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true, Never: true} }, false, recovery.Keep, archives.ReasonRetained, "it never expires"},
+		"expiration unknown":    {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{} }, false, recovery.Keep, archives.ReasonRetentionUnknown, ""},
+		"migrated and retained": {func(e *idcams.NonVSAM) { e.Volumes[0].Serial, e.Expiration = "MIGRAT", until(today.AddDate(1, 0, 0)) }, false, recovery.Keep, archives.ReasonRetained, ""},
+
+		"moved":                  {func(*idcams.NonVSAM) {}, true, recovery.Archive, reasonMove, "migrates it instead of deleting it"},
+		"moved, though retained": {func(e *idcams.NonVSAM) { e.Expiration = until(today.AddDate(1, 0, 0)) }, true, recovery.Archive, reasonMove, ""},
+		"moved before":           {func(e *idcams.NonVSAM) { e.Volumes[0].Serial = "MIGRAT" }, true, recovery.Keep, archives.ReasonMigrated, ""},
+		"not moved from tape":    {func(e *idcams.NonVSAM) { e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}} }, true, recovery.Keep, archives.ReasonTape, ""},
+	}
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			g := healthyGroup(t)
+			c.change(catalogEntry(t, g, 2, 3))
+			strategy := recovery.Conservative
+			if c.move {
+				strategy = recovery.FastStartup
+			}
+			plan := planGroup(t, g, newGroupRequest(t, strategy, nil))
+			if v := verdictOf(t, plan, 2, 3); v.Kind != c.kind || v.Reason != c.reason || !strings.Contains(v.Why, c.why) {
+				t.Errorf("%s %s: %s, want %s %s", v.Kind, v.Reason, v.Why, c.kind, c.reason)
+			}
+			acts := strings.Contains(plantest.ArchiveLogs(plan)+" ", "2:3 ")
+			if want := c.kind == recovery.Delete || c.kind == recovery.Archive; acts != want {
+				t.Errorf("in the actions: %t, want %t: %s", acts, want, plantest.ArchiveLogs(plan))
+			}
+			for _, a := range plan.Actions {
+				if migrated := slices.Contains(a.Items, plugins.ItemMigrated); migrated != (strings.HasPrefix(name, "migrated") && a.Segment.Name == dataSetName(2, 3)) {
+					t.Errorf("%+v", a)
+				}
+			}
+		})
+	}
+	t.Run("not catalogued", func(t *testing.T) {
+		g := healthyGroup(t)
+		uncatalogue(g, map[string]bool{dataSetName(2, 3): true})
+		plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+		if v := verdictOf(t, plan, 2, 3); v.Kind != recovery.Keep || plantest.Severity(plan, finding.ArchiveNotCatalogued) != "info" {
+			t.Errorf("%+v %v", v, plan.Findings)
+		}
+	})
+	t.Run("no clock", func(t *testing.T) {
+		g := healthyGroup(t)
+		g.Now, g.Observed = mq.Stamp{}, time.Time{}
+		catalogEntry(t, g, 2, 3).Expiration = until(today)
+		if v := verdictOf(t, planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)), 2, 3); v.Reason != archives.ReasonRetentionUnknown {
+			t.Errorf("%+v", v)
+		}
+	})
+}
+
+// The setting selects the copy to prune; by default it is the one with more eligible data
+// sets.
+func TestChooseCopy(t *testing.T) {
+	for name, c := range map[string]struct {
+		retained, setting int
+		want              string
+	}{
+		"tie":                       {0, 0, "2:1"},
+		"copy 2 has fewer":          {2, 0, "1:1"},
+		"copy 1 has fewer":          {1, 0, "2:1"},
+		"copy 1 configured":         {0, 1, "1:1"},
+		"copy 2 configured":         {1, 2, "2:1"},
+		"configured copy has fewer": {2, 2, "2:2"},
+	} {
+		g := healthyGroup(t)
+		if c.retained > 0 {
+			catalogEntry(t, g, c.retained, 1).Expiration = idcams.Expiration{Known: true, Never: true}
+		}
+		got := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, map[string]any{copySetting: int64(c.setting)})))
+		if !strings.HasPrefix(got, c.want+" ") {
+			t.Errorf("%s: %s, want %s first", name, got, c.want)
+		}
+	}
+}
+
+// Limits apply per member and count only data sets that this run can prune.
+func TestLimits(t *testing.T) {
+	g := healthyGroup(t)
+	catalogEntry(t, g, 2, 1).Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
+	request := newGroupRequest(t, recovery.Conservative, map[string]any{copySetting: int64(2)})
+	request.Promise.MaxDeletes = 2
+	plan := planGroup(t, g, request)
+	if got := plantest.ArchiveLogs(plan); got != "2:2 2:3" || plantest.Severity(plan, finding.LimitReached) == "" {
+		t.Errorf("%s %v", got, plan.Decision.Findings)
+	}
+	if v := verdictOf(t, plan, 2, 4); v.Kind != recovery.HoldBack || v.Reason != string(finding.LimitReached) {
+		t.Errorf("%+v", v)
+	}
+	request.Promise.MaxDeletes, request.Promise.MaxPercent = 0, 20
+	if plan := planGroup(t, g, request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.TooMuchAtOnce) != "critical" {
+		t.Errorf("%s %v", plantest.ArchiveLogs(plan), plan.Decision.Findings)
+	}
+	migrated, migrate := healthyGroup(t), newGroupRequest(t, recovery.FastStartup, nil)
+	migrate.Promise.MaxPercent = 20
+	forEachEntry(migrated, func(e *idcams.NonVSAM) {
+		if !strings.HasSuffix(e.Name, "A0000002") {
+			e.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "3010200F"}}
+		}
+	})
+	if got := plantest.ArchiveLogs(planGroup(t, migrated, migrate)); got != "2:2" {
+		t.Errorf("migrated data sets count against max_percent: %q", got)
+	}
+	// margin and keep_newest count ranges, and keep both copies of each.
+	all := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), newGroupRequest(t, recovery.Conservative, nil))))
+	request.Promise.MaxPercent, request.Promise.Margin = 0, 2
+	if got := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request))); !slices.Equal(got, all[:len(all)-2]) {
+		t.Errorf("margin: %s of %s", got, all)
+	}
+	request.Promise.Margin, request.Promise.KeepNewest = 0, 23
+	if got := plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request)); got != "2:1" { // 46 data sets, including the active log
+		t.Errorf("keep_newest: %s", got)
+	}
+	request.Promise.KeepNewest, request.Promise.MinAge = 0, time.Hour
+	if plan := planGroup(t, healthyGroup(t), request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.NotChecked) == "" {
+		t.Errorf("min_age: %s %v", plantest.ArchiveLogs(plan), plan.Findings)
+	}
+}
+
+func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) plugins.Request {
+	tb.Helper()
+	config, err := schema.New(schema.Schema{Fields: Fields()}, settings)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return plugins.Request{
+		Target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}, Config: config, Round: 1,
+		Promise: recovery.Promise{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
+	}
+}

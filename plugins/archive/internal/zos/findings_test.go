@@ -1,0 +1,293 @@
+package zos
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+)
+
+// Any missing or unhealthy data about the group blocks deletion on all members, and a
+// finding names it.
+func TestDeletionBlocked(t *testing.T) {
+	recoverable := func(g *observezos.Group) *observezos.Structure {
+		for i := range g.Structures {
+			if isRecoverable, _ := g.Structures[i].Recoverable(); isRecoverable {
+				return &g.Structures[i]
+			}
+		}
+		t.Fatal("no recoverable structure")
+		return nil
+	}
+	backup := func(status observezos.Status) func(*observezos.Group) {
+		return func(g *observezos.Group) { recoverable(g).Backup.Status = status }
+	}
+	state := func(status observezos.Status) func(*observezos.Group) {
+		return func(g *observezos.Group) { recoverable(g).Status = status }
+	}
+	for name, c := range map[string]struct {
+		change func(g *observezos.Group)
+		code   finding.Code
+	}{
+		"never backed up":          {backup(observezos.None), finding.ArchivesFrozen},
+		"the backup failed":        {backup(observezos.Failed), finding.ArchivesFrozen},
+		"being backed up":          {backup(observezos.InBackup), finding.ArchivesFrozen},
+		"being recovered":          {backup(observezos.InRecover), finding.ArchivesFrozen},
+		"backup status unknown":    {backup(observezos.Unknown), finding.ArchivesFrozen},
+		"backup status missing":    {backup(""), finding.ArchivesFrozen},
+		"the structure failed":     {state(observezos.Failed), finding.ArchivesFrozen},
+		"the structure is in use":  {state(observezos.InBackup), finding.ArchivesFrozen},
+		"structure status missing": {state(""), finding.ArchivesFrozen},
+		"recoverability not known": {func(g *observezos.Group) { recoverable(g).Defined.Recover = observezos.Unsaid }, finding.ArchivesFrozen},
+		"a BSDS that was not read": {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSUnread},
+		"no note of one member":    {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.PageSetNotNoted},
+		"no note at all":           {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetNotNoted},
+		"no usage of one member":   {func(g *observezos.Group) { g.Members[2].Usage = observezos.LogUsage{} }, finding.MarkMissing},
+		"a response is missing": {func(g *observezos.Group) {
+			g.Open = append(g.Open, finding.About("QSG1", finding.FactsUnreadable, "unreadable response"))
+		}, finding.FactsUnreadable},
+		"a needed range is lost": {func(g *observezos.Group) {
+			uncatalogue(g, map[string]bool{dataSetName(1, 24): true, dataSetName(2, 24): true, dataSetName(1, 20): true, dataSetName(2, 20): true})
+		}, finding.ArchiveNotCatalogued},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive, recovery.NoStrategy} {
+				g := healthyGroup(t)
+				c.change(g)
+				plan := planGroup(t, g, newGroupRequest(t, strategy, nil))
+				if len(plan.Actions) > 0 || plantest.Severity(plan, c.code) != "critical" || plan.Objects[0].Verdict != "nothing goes" {
+					t.Errorf("%s: %d actions, %s is %q\n%v", strategy, len(plan.Actions), c.code, plantest.Severity(plan, c.code), plan.Findings)
+				}
+				for i, f := range plan.Findings {
+					if slices.Contains(plan.Findings[:i], f) {
+						t.Errorf("twice: %s", f.Text)
+					}
+				}
+				for _, m := range plan.Decision.Managers {
+					for i, v := range m.Verdicts {
+						if v.Kind.Goes() || v.Kind == recovery.Archive {
+							t.Errorf("%s: %s %s", strategy, m.Inventory.Segments[i].ID, v.Kind)
+						}
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestUnrecoverableStructureIsIgnored(t *testing.T) {
+	g := healthyGroup(t)
+	s := g.Structures[0]
+	s.Name, s.Defined.Recover, s.Status, s.Backup = "NOTREC", observezos.No, observezos.Failed, observezos.Backup{}
+	g.Structures = append(g.Structures, s)
+	if plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)); len(plan.Actions) == 0 {
+		t.Errorf("%v", plan.Findings)
+	}
+}
+
+// Aggressive keeps no spare page set backup, but keeps everything that is needed.
+func TestSparePageSetBackup(t *testing.T) {
+	generations := map[string]any{generationsSetting: int64(1)}
+	g := healthyGroup(t)
+	zostest.NotePageSets(g, 2) // a newer backup of each member
+	count := func(s recovery.Strategy) int {
+		return len(planGroup(t, g, newGroupRequest(t, s, generations)).Actions)
+	}
+	if c, a, f := count(recovery.Conservative), count(recovery.Aggressive), count(recovery.FastStartup); c >= a || f != c {
+		t.Errorf("conservative %d, fast-startup %d, aggressive %d", c, f, a)
+	}
+	if all := len(planGroup(t, g, newGroupRequest(t, recovery.Aggressive, nil)).Actions); all != count(recovery.Conservative) {
+		t.Errorf("%d actions when all generations are retained", all)
+	}
+}
+
+// A range is lost only if both copies are missing.
+func TestUncataloguedDataSets(t *testing.T) {
+	for name, c := range map[string]struct {
+		missing  []string
+		severity string
+	}{
+		"none":                   {nil, ""},
+		"one copy, unneeded":     {[]string{dataSetName(1, 2)}, "info"},
+		"both copies, unneeded":  {[]string{dataSetName(1, 2), dataSetName(2, 2)}, "info"},
+		"one copy, needed":       {[]string{dataSetName(2, 19)}, "warning"},
+		"both copies, needed":    {[]string{dataSetName(1, 19), dataSetName(2, 19)}, "critical"},
+		"still in an active log": {[]string{dataSetName(1, 24), dataSetName(2, 24)}, "warning"},
+	} {
+		g := healthyGroup(t)
+		missing := map[string]bool{}
+		for _, n := range c.missing {
+			missing[n] = true
+		}
+		uncatalogue(g, missing)
+		plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+		if got := plantest.Severity(plan, finding.ArchiveNotCatalogued); got != c.severity {
+			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, plantest.Text(plan, finding.ArchiveNotCatalogued))
+		}
+	}
+}
+
+// A catalogued data set that is in no BSDS is reported and never deleted.
+func TestDataSetNotInBSDS(t *testing.T) {
+	g := healthyGroup(t)
+	stray := *catalogEntry(t, g, 1, 1)
+	stray.Name = "MQ.QMA1.ARC1.A0009999"
+	g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, stray)
+	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+	if plantest.Severity(plan, finding.ArchiveNotInBSDS) != "info" || !strings.Contains(plantest.Text(plan, finding.ArchiveNotInBSDS), "QMA1: "+stray.Name+" is catalogued under its archive prefixes") {
+		t.Errorf("%v", plan.Findings)
+	}
+	for _, a := range plan.Actions {
+		if a.Segment.Name == stray.Name {
+			t.Errorf("%+v", a)
+		}
+	}
+}
+
+// neededLog returns a log with one range, catalogued in both copies and covered by needs.
+func neededLog(expires [2]idcams.Expiration, needs ...recovery.Need) archives.Log {
+	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Needs: needs}}
+	for logCopy, e := range expires {
+		d := archives.DataSet{Copy: logCopy + 1, Other: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
+		d.DataSet = dataSetName(logCopy+1, 1)
+		log.DataSets = append(log.DataSets, d)
+		log.Inventory.Segments = append(log.Inventory.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QMA1", Name: d.DataSet}, From: 100, To: 199, State: recovery.Saved})
+	}
+	return log
+}
+
+// The current time is 02:00 on 28 May.
+func TestEarlyExpiration(t *testing.T) {
+	noted := func(n string) recovery.Need {
+		return recovery.Need{Kind: recovery.PageSet, From: 100, Source: "note " + n}
+	}
+	structure := recovery.Need{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
+	restart := recovery.Need{Kind: recovery.Restart, From: 100, Source: "CSQI024I"}
+	newer := recovery.Need{Kind: recovery.PageSet, From: 150, Source: "note 8"}
+	on := func(days int) idcams.Expiration {
+		return idcams.Expiration{Known: true, Day: time.Date(2026, time.May, 28+days, 0, 0, 0, 0, time.UTC)}
+	}
+	never, none, unknown := idcams.Expiration{Known: true, Never: true}, idcams.Expiration{Known: true}, idcams.Expiration{}
+	for name, c := range map[string]struct {
+		expires     [2]idcams.Expiration
+		needs       []recovery.Need
+		generations int64
+		severity    string
+		text        string
+	}{
+		"never":                         {[2]idcams.Expiration{never, on(-1)}, []recovery.Need{noted("7")}, 1, "", ""},
+		"no date":                       {[2]idcams.Expiration{on(-1), none}, []recovery.Need{noted("7")}, 1, "", ""},
+		"unknown date":                  {[2]idcams.Expiration{on(-1), unknown}, []recovery.Need{noted("7")}, 1, "", ""},
+		"has expired":                   {[2]idcams.Expiration{on(-9), on(-8)}, []recovery.Need{noted("7")}, 1, "critical", "deleted from 2026-05-20;"},
+		"today, for a structure":        {[2]idcams.Expiration{on(0), on(0)}, []recovery.Need{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
+		"tomorrow, for a structure":     {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{structure}, 1, "", ""},
+		"before the next page set copy": {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{noted("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
+		"before the second next backup": {[2]idcams.Expiration{on(2), on(1)}, []recovery.Need{noted("7")}, 1, "warning", "deleted from 2026-05-30;"},
+		"after the second next backup":  {[2]idcams.Expiration{on(3), on(1)}, []recovery.Need{noted("7")}, 1, "", ""},
+		"one newer backup exists":       {[2]idcams.Expiration{on(2), on(2)}, []recovery.Need{noted("7"), newer}, 1, "warning", "note 8"},
+		"the longer of two ranges":      {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{structure, noted("7")}, 1, "critical", "page set backup (note 7)"},
+		"unknown end, this week":        {[2]idcams.Expiration{on(7), on(7)}, []recovery.Need{noted("7")}, 0, "warning", "whose end is unknown"},
+		"unknown end, later":            {[2]idcams.Expiration{on(8), on(8)}, []recovery.Need{noted("7")}, 0, "", ""},
+		"a restart needs it":            {[2]idcams.Expiration{on(1), on(1)}, []recovery.Need{restart, structure}, 1, "critical", "restart (CSQI024I), whose end"},
+	} {
+		p := newPlanner(&observezos.Group{Name: "QSG1", Now: mq.LocalStamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
+			newGroupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
+		log := neededLog(c.expires, c.needs...)
+		found := p.expiryFindings(&log, p.estimateExpiries(&log))
+		plan := plugins.Plan{Findings: found}
+		if got := plantest.Severity(plan, finding.ArchiveExpiresEarly); got != c.severity || !strings.Contains(plantest.Text(plan, finding.ArchiveExpiresEarly), c.text) {
+			t.Errorf("%s: %q, want %q: %v", name, got, c.severity, found)
+		}
+	}
+}
+
+// The lifetime of BSDS entries, allowing for the site's own log switches, is compared
+// with the age of the oldest backup. The finding must name the affected member.
+func TestInventoryTooShort(t *testing.T) {
+	quietest := func(g *observezos.Group) *observezos.Member {
+		quiet := &g.Members[0]
+		for i := range g.Members {
+			if rate, _ := g.Members[i].BSDS.PerHour(1, day); rate < ignoreOK(quiet.BSDS.PerHour(1, day)) {
+				quiet = &g.Members[i]
+			}
+		}
+		return quiet
+	}
+	for name, c := range map[string]struct {
+		change   func(m *observezos.Member, g *observezos.Group)
+		switches int64
+		severity string
+	}{
+		"MAXARCH(1000)":              {func(*observezos.Member, *observezos.Group) {}, 1, ""},
+		"MAXARCH(10)":                {func(m *observezos.Member, _ *observezos.Group) { m.Log.Parameters["MAXARCH"] = "10" }, 1, "warning"},
+		"MAXARCH(10), many switches": {func(m *observezos.Member, _ *observezos.Group) { m.Log.Parameters["MAXARCH"] = "10" }, 48, "critical"},
+		"MAXARCH(10), an old backup": {func(m *observezos.Member, g *observezos.Group) {
+			m.Log.Parameters["MAXARCH"] = "10"
+			noteOldBackup(g, m.Name, 2*day)
+		}, 1, "critical"},
+		"MAXARCH above the BSDS capacity": {func(m *observezos.Member, g *observezos.Group) {
+			m.Log.Parameters["MAXARCH"] = "5000"
+			noteOldBackup(g, m.Name, 60*day)
+		}, 1, "critical"},
+		"nothing archived in the day": {func(m *observezos.Member, g *observezos.Group) {
+			m.Log.Parameters["MAXARCH"] = "10"
+			makeIdle(m)
+			noteOldBackup(g, m.Name, 6*day)
+		}, 1, "warning"},
+		"nothing archived, own switches": {func(m *observezos.Member, g *observezos.Group) {
+			m.Log.Parameters["MAXARCH"] = "10"
+			makeIdle(m)
+			noteOldBackup(g, m.Name, 6*day)
+		}, 2, "critical"},
+		"nothing archived, no switches": {func(m *observezos.Member, g *observezos.Group) {
+			m.Log.Parameters["MAXARCH"] = "10"
+			makeIdle(m)
+			noteOldBackup(g, m.Name, 6*day)
+		}, 0, ""},
+	} {
+		g := healthyGroup(t)
+		quiet := quietest(g)
+		c.change(quiet, g)
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, map[string]any{switchesSetting: c.switches}))
+		var plan plugins.Plan
+		for _, m := range g.Members {
+			plan.Findings = append(plan.Findings, p.inventoryFindings(m.Name, p.inventoryLifetimeOf(m.Name))...)
+		}
+		got, text := plantest.Severity(plan, finding.InventoryShort), plantest.Text(plan, finding.InventoryShort)
+		if got != c.severity || strings.Count(text, "the BSDS holds") != min(len(got), 1) || got != "" && !strings.Contains(text, "QSG1: "+quiet.Name+": the BSDS holds ") {
+			t.Errorf("%s: %q, want %q: %s", name, got, c.severity, text)
+		}
+	}
+	g := healthyGroup(t)
+	delete(g.Members[0].Log.Parameters, "MAXARCH")
+	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
+	if text := plantest.Text(plan, finding.NotChecked); !strings.Contains(text, "QMA1: cannot estimate how long") || !strings.Contains(text, "MAXARCH") {
+		t.Errorf("%v", plan.Findings)
+	}
+}
+
+func ignoreOK(rate float64, _ bool) float64 { return rate }
+
+func noteOldBackup(g *observezos.Group, member string, ago time.Duration) {
+	g.Notes = append(g.Notes, observezos.Note{On: member, ID: "99", Kind: observezos.NotePageSets, At: g.Observed.Add(-ago)})
+}
+
+// makeIdle moves a member's archive logs two days into the past.
+func makeIdle(m *observezos.Member) {
+	for logCopy := range m.BSDS.Archive {
+		for i := range m.BSDS.Archive[logCopy] {
+			log := &m.BSDS.Archive[logCopy][i]
+			log.StartTime, log.EndTime = log.StartTime.Add(-2*day), log.EndTime.Add(-2*day)
+		}
+	}
+}

@@ -1,0 +1,110 @@
+package zos
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// inventoryLifetime compares how long a member's BSDS retains an archive log entry with
+// the age of the oldest backup that needs it. Recovery cannot read an archive log that
+// has dropped out of the BSDS (IBM MQ topic q006070_).
+type inventoryLifetime struct {
+	logmap.ArchiveRate               // PerHour includes siteSwitches
+	siteSwitches       float64       // log switches per hour by ARCHIVE LOG
+	lifetime           time.Duration // lifetime of a BSDS entry, if capacity and rate are known
+	// no archive logs are written
+	isUnlimited  bool
+	oldestBackup string // description of the oldest backup needed for recovery
+	backupAge    time.Duration
+	hasBackup    bool
+}
+
+func (s inventoryLifetime) isKnown() bool { return s.Capacity.Known && s.RateKnown }
+
+func (p *planner) inventoryLifetimeOf(member string) inventoryLifetime {
+	var s inventoryLifetime
+	s.oldestBackup, s.backupAge, s.hasBackup = p.oldestBackup(member)
+	m, ok := p.group.Member(member)
+	if !ok {
+		return s
+	}
+	s.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed)
+	s.siteSwitches = float64(p.request.Config.Int(switchesSetting)) / 24
+	s.PerHour += s.siteSwitches
+	s.lifetime, ok = s.Lifetime()
+	s.isUnlimited = !ok
+	return s
+}
+
+// oldestBackup returns the oldest backup that needs a member's log: a backup of its page
+// sets, or of any structure, since structures need the logs of all members.
+func (p *planner) oldestBackup(member string) (name string, age time.Duration, known bool) {
+	consider := func(text string, since time.Duration) {
+		if since = max(since, 0); !known || since > age {
+			name, age, known = text, since, true
+		}
+	}
+	notes, _ := p.group.PageSetNotes(member, backupRules(p.request).Most())
+	for _, n := range notes {
+		if !p.group.Observed.IsZero() {
+			consider(fmt.Sprintf("page set backup (note %s of %s)", n.ID, n.At.Format(time.RFC3339)), p.group.Observed.Sub(n.At))
+		}
+	}
+	for _, s := range p.group.Structures {
+		if isRecoverable, _ := s.Recoverable(); isRecoverable && s.Backup.Taken() && !s.Backup.EndedAt.IsZero() && !p.group.Now.IsZero() {
+			consider(fmt.Sprintf("backup of %s (%s)", s.Name, s.Backup.EndedAt), p.group.Now.Sub(s.Backup.EndedAt.Time))
+		}
+	}
+	return name, age, known
+}
+
+// inventoryFindings warns if BSDS entries last less than twice the age of the oldest
+// backup. The finding is critical if they last less than its age.
+func (p *planner) inventoryFindings(member string, s inventoryLifetime) []finding.Finding {
+	switch m, ok := p.group.Member(member); {
+	case ok && m.Status.Down(): // it writes no archive logs
+		return nil
+	case !s.isKnown():
+		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", member, s.missingData())}
+	case s.isUnlimited || !s.hasBackup || s.lifetime >= 2*s.backupAge:
+		return nil
+	}
+	severity := finding.Warning
+	if s.lifetime < s.backupAge {
+		severity = finding.Critical
+	}
+	return []finding.Finding{p.findingWithSeverity(severity, finding.InventoryShort,
+		"%s: the BSDS holds %d archive logs per copy; at %s, an entry is overwritten "+
+			"after %s, but the oldest backup that needs the log is %s old: %s",
+		member, s.Capacity.Value, s.formatRate(), recoverypoint.FormatAge(s.lifetime), recoverypoint.FormatAge(s.backupAge), s.oldestBackup)}
+}
+
+// missingData explains why the lifetime cannot be estimated.
+func (s inventoryLifetime) missingData() string {
+	if !s.Capacity.Known {
+		return "DISPLAY LOG did not return MAXARCH"
+	}
+	return "the BSDS was not read or has no timestamps"
+}
+
+func (s inventoryLifetime) formatRate() string {
+	return fmt.Sprintf("%s archive logs a day (%s from the site's ARCHIVE LOG commands)", perDay(s.PerHour), perDay(s.siteSwitches))
+}
+
+// perDay formats an hourly rate as a daily one, which stays readable for a quiet member.
+func perDay(perHour float64) string { return fmt.Sprintf("%.4g", perHour*24) }
+
+func (s inventoryLifetime) formatLifetime() string {
+	switch {
+	case !s.isKnown():
+		return "unknown: " + s.missingData()
+	case s.isUnlimited:
+		return "no archive logs are written"
+	}
+	return cmp.Or(recoverypoint.FormatAge(s.lifetime), "0s")
+}

@@ -1,0 +1,149 @@
+package zos
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+)
+
+// Every output layout must give the same plan.
+func TestOutputLayouts(t *testing.T) {
+	g := zostest.Group(zostest.Size{Members: 3, Structures: 4})
+	zostest.NotePageSets(&g, 4)
+	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
+	want := plantest.ArchiveLogs(planGroup(t, &g, newGroupRequest(t, recovery.Conservative, nil)))
+	for _, layout := range zostest.Layouts() {
+		script := plantest.Parse(t, string(zostest.Transcript(g, layout)))
+		request := newGroupRequest(t, recovery.Conservative, nil)
+		request.Target = script.Targets()[0]
+		plan, err := Plan(t.Context(), request, plantest.NewHost(script.Player()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := plantest.ArchiveLogs(plan); got != want || want == "" {
+			t.Errorf("%s: %s, want %s", layout, got, want)
+		}
+	}
+}
+
+// drawGroup draws a group whose archive logs are on disk, on tape, migrated, retained or
+// missing.
+func drawGroup(rt *rapid.T) *observezos.Group {
+	g := zostest.Group(zostest.Size{Members: 3, Archives: 10})
+	newest := rapid.IntRange(0, 4).Draw(rt, "noted")
+	for older := range rapid.IntRange(1, 3).Draw(rt, "copies") {
+		zostest.NotePageSets(&g, newest+older)
+	}
+	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
+	missing := map[string]bool{}
+	forEachEntry(&g, func(e *idcams.NonVSAM) {
+		e.Expiration = idcams.Expiration{Known: true}
+		switch rapid.IntRange(0, 20).Draw(rt, "variant") {
+		case 0:
+			e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
+		case 1:
+			e.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "78048083"}}
+		case 2:
+			e.Volumes = nil
+		case 3:
+			e.Expiration.Day = today.AddDate(0, 0, rapid.IntRange(-2, 40).Draw(rt, "expires"))
+		case 4:
+			e.Expiration = idcams.Expiration{Known: true, Never: true}
+		case 5:
+			e.Expiration = idcams.Expiration{}
+		case 6:
+			missing[e.Name] = rapid.IntRange(0, 3).Draw(rt, "gone") == 0
+		}
+	})
+	uncatalogue(&g, missing)
+	return &g
+}
+
+// No plan deletes both copies of a range, or a data set that is on tape, retained, needed
+// or kept by its verdict. A critical finding blocks all actions.
+func TestPlanNeverDeletesTooMuch(t *testing.T) {
+	acted, rounds := 0, 0
+	rapid.Check(t, func(rt *rapid.T) {
+		rounds++
+		g := drawGroup(rt)
+		strategy := rapid.SampledFrom([]recovery.Strategy{recovery.NoStrategy, recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(rt, "strategy")
+		request := newGroupRequest(t, strategy, map[string]any{
+			generationsSetting: int64(rapid.IntRange(0, 2).Draw(rt, "generations")), copySetting: int64(rapid.IntRange(0, 2).Draw(rt, "copy")),
+		})
+		request.Promise.Margin = rapid.IntRange(0, 2).Draw(rt, "margin")
+		request.Promise.MaxDeletes = rapid.IntRange(0, 3).Draw(rt, "max_deletes")
+		facts := archives.Of(g, backupRules(request))
+		plan := buildPlan(g, facts, request)
+		if slices.ContainsFunc(slices.Concat(plan.Findings, plan.Decision.Findings), func(f finding.Finding) bool { return f.Severity == finding.Critical }) && len(plan.Actions) > 0 {
+			rt.Fatalf("%d actions with %v", len(plan.Actions), plan.Findings)
+		}
+		acted += len(plan.Actions)
+		checkActions(rt, g, facts, plan, strategy)
+	})
+	if acted*4 < rounds {
+		t.Errorf("insufficient coverage: %d actions in %d rounds", acted, rounds)
+	}
+}
+
+func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan plugins.Plan, strategy recovery.Strategy) {
+	type logRange struct {
+		member string
+		from   bsds.RBA
+	}
+	pruned, copies := map[logRange]bool{}, map[int]bool{}
+	for _, a := range plan.Actions {
+		if (a.Kind == plugins.KindArchive) != (strategy == recovery.FastStartup) || a.Kind != plugins.KindArchive && a.Kind != plugins.KindDelete {
+			rt.Fatalf("%s under %s", a.Kind, strategy)
+		}
+		log := slices.IndexFunc(facts.Logs, func(l archives.Log) bool { return l.Member == a.Segment.QueueManager })
+		at := slices.IndexFunc(facts.Logs[log].DataSets, func(d archives.DataSet) bool { return d.DataSet == a.Segment.Name })
+		d := facts.Logs[log].DataSets[at]
+		kind := plan.Decision.Managers[log].Verdicts[at].Kind
+		onTape := d.Entry == nil || !d.Entry.Migrated() && d.Entry.OnTape() != idcams.No
+		retained := d.Entry == nil || !d.Entry.Expiration.Known || d.Entry.Expiration.Never || d.Entry.Expiration.Day.After(g.Now.Time)
+		switch p := (logRange{a.Segment.QueueManager, d.Start}); {
+		case pruned[p]:
+			rt.Fatalf("both copies of %s are pruned", d.DataSet)
+		case d.Needed:
+			rt.Fatalf("%s is pruned but needed", d.DataSet)
+		case onTape:
+			rt.Fatalf("%s is pruned but may be on tape", d.DataSet)
+		case retained && a.Kind == plugins.KindDelete:
+			rt.Fatalf("%s is deleted but under retention", d.DataSet)
+		case kind != recovery.Delete && kind != recovery.Archive:
+			rt.Fatalf("%s has an action although its verdict keeps it", d.DataSet)
+		default:
+			pruned[p], copies[d.Copy] = true, true
+		}
+	}
+	if len(copies) > 1 {
+		rt.Fatal("the run prunes both copies")
+	}
+}
+
+// BenchmarkPlanGroup plans the largest supported group, excluding observation.
+func BenchmarkPlanGroup(b *testing.B) {
+	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 1000, LogSize: 32 << 10})
+	zostest.NotePageSets(&g, 40)
+	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
+	request := newGroupRequest(b, recovery.Conservative, nil)
+	request.Promise.MaxDeletes = 500
+	b.ReportAllocs()
+	for b.Loop() {
+		if plan := planGroup(b, &g, request); len(plan.Actions) != 32*500 {
+			b.Fatal(len(plan.Actions), plan.Findings)
+		}
+	}
+}

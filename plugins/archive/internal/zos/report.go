@@ -1,0 +1,179 @@
+package zos
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/mqhk/mqhk/internal/humanize"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// Kinds of report object.
+const (
+	kindArchives = "archives" // summary for the whole group
+	kindLog      = "log"      // one member's log
+)
+
+var strategyDescriptions = map[recovery.Strategy]string{
+	recovery.Conservative: "keeps all log needed for recovery and one more page set backup than " +
+		"the site retains; older archive logs are eligible for deletion",
+	recovery.FastStartup: "keeps all log needed for recovery and one more page set backup than the site " +
+		"retains; older archive logs are migrated by DFSMShsm, not deleted",
+	recovery.Aggressive: "keeps all log needed for recovery and only the page set backups that " +
+		"the site retains; older archive logs are eligible for deletion",
+}
+
+// tally counts data sets and their size.
+type tally struct {
+	count int
+	bytes int64
+}
+
+func (t *tally) add(bytes int64) { t.count, t.bytes = t.count+1, t.bytes+bytes }
+
+func (t tally) String() string {
+	return fmt.Sprintf("%s, %s", humanize.Count(t.count, "data set"), humanize.Bytes(t.bytes))
+}
+
+// tallies counts the data sets of a log that have an action, and those kept although
+// recovery does not need them.
+func (p *planner) tallies(log int) (acted, unneeded tally) {
+	m := &p.decision.Managers[log]
+	for i, verdict := range m.Verdicts {
+		s := &m.Inventory.Segments[i]
+		switch {
+		case verdict.Kind == recovery.Delete || verdict.Kind == recovery.Archive:
+			acted.add(s.Bytes)
+		case s.State != recovery.Absent && p.facts.Logs[log].DataSets[i].Copy > 0 && !p.facts.Logs[log].DataSets[i].Needed:
+			unneeded.add(s.Bytes)
+		}
+	}
+	return acted, unneeded
+}
+
+// objects returns the group summary followed by one object per member.
+func (p *planner) objects() []plugins.Object {
+	summary := plugins.Object{Kind: kindArchives, Name: p.group.Name, Facts: factMap{}}
+	all := []plugins.Object{summary}
+	var acted, rest tally
+	for i := range p.facts.Logs {
+		a, r := p.tallies(i)
+		acted.count, acted.bytes = acted.count+a.count, acted.bytes+a.bytes
+		rest.count, rest.bytes = rest.count+r.count, rest.bytes+r.bytes
+		all = append(all, p.logObject(i, a, r))
+	}
+	summary.Verdict, summary.Reason = p.verdict(acted), "mqhk runs the statements only if the task opts in (allow); --format script prints them as jobs"
+	if i := slices.IndexFunc(p.findings, func(f finding.Finding) bool { return f.Severity == finding.Critical }); i >= 0 {
+		summary.Reason = "deletion blocked: " + p.findings[i].Text
+	}
+	f := factMap(summary.Facts)
+	f.add("strategy", cmp.Or(p.request.Promise.Strategy.String(), "none"))
+	f.add("means", strategyDescriptions[p.request.Promise.Strategy])
+	if p.logCopy > 0 {
+		f.add("this_run", fmt.Sprintf("copy %d", p.logCopy))
+	}
+	f.add("in_this_run", acted.String())
+	f.add("not_needed_and_stays", rest.String())
+	all[0] = summary
+	return all
+}
+
+// verdict returns the verdict of a report object. The values appear in JSON reports and
+// must not change.
+func (p *planner) verdict(acted tally) string {
+	switch {
+	case acted.count == 0:
+		return "nothing goes"
+	case p.migrates():
+		return "may be moved"
+	}
+	return "may go"
+}
+
+// factMap holds an object's facts. Empty values are omitted.
+type factMap map[string]string
+
+func (f factMap) add(name, value string) {
+	if value != "" {
+		f[name] = value
+	}
+}
+
+func (p *planner) logObject(i int, acted, rest tally) plugins.Object {
+	log := &p.facts.Logs[i]
+	f := factMap{}
+	o := plugins.Object{Kind: kindLog, Name: log.Member, Facts: f, Verdict: p.verdict(acted)}
+	f.add("in_this_run", acted.String())
+	f.add("not_needed_and_stays", rest.String())
+	s := p.inventories[i]
+	if s.Capacity.Known {
+		f.add("room", strconv.FormatInt(s.Capacity.Value, 10))
+	}
+	if s.RateKnown {
+		f.add("archives_a_day", perDay(s.PerHour))
+	}
+	f.add("lasts", s.formatLifetime())
+	if s.hasBackup {
+		f.add("oldest_backup", s.oldestBackup+", "+recoverypoint.FormatAge(s.backupAge)+" ago")
+	}
+	width := bsds.Six
+	if m, ok := p.group.Member(log.Member); ok {
+		f.add("restart", m.Usage.Restart.String())
+		if m.Usage.HasOffline {
+			f.add("restart_offline", m.Usage.RestartOffline.String())
+		}
+		if m.BSDS != nil {
+			width = addInventoryFacts(f, m.BSDS)
+		}
+	}
+	if len(p.expiries[i]) > 0 {
+		oldest := p.expiries[i][0].need
+		f.add("needed_from", formatRBA(oldest.From, width))
+		f.add("needed_by", describeRange(oldest))
+	} else {
+		o.Reason = "the start of the required range is unknown"
+	}
+	return o
+}
+
+// addInventoryFacts adds the BSDS archive inventory to f and returns the BSDS's RBA
+// width.
+func addInventoryFacts(f factMap, p *bsds.Print) bsds.Width {
+	width := cmp.Or(p.HighestWritten.Width(), bsds.Six)
+	for c := 1; c <= bsds.Copies; c++ {
+		inventory := p.Inventory(c)
+		f.add(fmt.Sprintf("archives_copy_%d", c), strconv.Itoa(inventory.Entries))
+		if inventory.Entries == 0 || c > 1 {
+			continue
+		}
+		width = inventory.Newest.Start.Width()
+		f.add("oldest_archive", describeDataSet(inventory.Oldest))
+		f.add("newest_archive", describeDataSet(inventory.Newest))
+	}
+	return width
+}
+
+// describeDataSet returns a log data set's name, start RBA and start time.
+func describeDataSet(log bsds.Log) string {
+	text := log.DataSet + " from " + log.Start.String()
+	if !log.StartTime.IsZero() {
+		text += " at " + log.StartTime.Format(time.RFC3339)
+	}
+	return text
+}
+
+func formatRBA(p recovery.Position, width bsds.Width) string {
+	rba, err := bsds.NewRBA(uint64(p), width)
+	if err != nil {
+		rba, _ = bsds.NewRBA(uint64(p), bsds.Eight) // eight bytes hold any value
+	}
+	return rba.String()
+}

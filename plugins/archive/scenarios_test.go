@@ -1,0 +1,189 @@
+package archive
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// planTranscript plans the first target of a transcript, filling in the request's target,
+// config and round.
+func planTranscript(t *testing.T, script *transcript.Transcript, request plugins.Request, settings map[string]any) plugins.Plan {
+	t.Helper()
+	config, err := schema.New(Plugin{}.Describe().Schema, settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Target, request.Config = script.Targets()[0], config
+	if request.Round == 0 {
+		request.Round = 1
+	}
+	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plan
+}
+
+func openTestdata(t *testing.T, file string) *transcript.Transcript {
+	t.Helper()
+	script, err := transcript.Open(filepath.Join("testdata", file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return script
+}
+
+// Each transcript describes its scenario in its comments, and is planned under the three
+// bundled policies.
+func TestScenarios(t *testing.T) {
+	const managed, lagging = "queue-manager-removes", "media-point-not-moving pinned-by-queue"
+	tests := []struct {
+		file  string
+		want  [3]string
+		codes [3]string // an empty entry repeats the first
+	}{
+		{"case12.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-056 hold, 057-065 keep"},
+			[3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
+		{"case12_seen.mqt", [3]string{"000-065 keep"}, [3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
+		{"case12_young.mqt", [3]string{"000-065 keep"}, [3]string{"", "", "report-only"}},
+		{"case12_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managed + " " + lagging + " never-imaged"}},
+		{"case13.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-008 hold, 009 keep"}, [3]string{"not-checked", "not-checked", "report-only not-checked"}},
+		{"case13_replicated.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managed}},
+		{"case17.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-002 hold, 003 keep"}, [3]string{"", "", "report-only"}},
+		{"case18.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-129 hold, 130 keep"},
+			[3]string{"pinned-by-unit-of-work", "", "report-only pinned-by-unit-of-work"}},
+		{"case21.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"},
+			[3]string{lagging, "", "report-only " + lagging}},
+		{"case24_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"}, [3]string{lagging, "", "report-only " + lagging}},
+		{"case24_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managed + " " + lagging}},
+		{"case24_missing.mqt", [3]string{"100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep"}, [3]string{"log-kind-unknown " + lagging}},
+		{"case36.mqt", [3]string{"125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep"},
+			[3]string{managed + " store-not-configured", managed, managed}},
+	}
+	for _, test := range tests {
+		for i, request := range plantest.Bundled {
+			t.Run(test.file+"/"+request.Promise.Strategy.String(), func(t *testing.T) {
+				plan := planTranscript(t, openTestdata(t, test.file), request, nil)
+				if got := plantest.Verdicts(plan); test.want[i] != "" && got != test.want[i] {
+					t.Errorf("verdicts\n got %s\nwant %s", got, test.want[i])
+				}
+				want := test.codes[i]
+				if want == "" && i > 0 {
+					want = test.codes[0]
+				}
+				if got := plantest.Codes(plan); got != want {
+					t.Errorf("findings\n got %s\nwant %s", got, want)
+				}
+				for _, a := range plan.Actions {
+					checkAction(t, plan, a)
+				}
+				if t.Failed() {
+					for _, f := range append(plan.Decision.Findings, plan.Findings...) {
+						t.Logf("%s %s: %s", f.Severity, f.Code, f.Text)
+					}
+				}
+			})
+		}
+	}
+}
+
+// checkAction checks that a has the extent's full path and fingerprint and matches its
+// verdict. No action may touch an R extent, a control file or the current extent.
+func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
+	t.Helper()
+	manager := plan.Decision.Managers[0]
+	for i, s := range manager.Inventory.Segments {
+		if s.ID != a.Segment {
+			continue
+		}
+		kind := manager.Verdicts[i].Kind
+		fits := map[plugins.Kind]bool{
+			plugins.KindDelete:       kind.Goes(),
+			plugins.KindArchive:      kind == recovery.ArchiveDelete || kind == recovery.Archive,
+			plugins.KindMarkArchived: kind == recovery.Archive,
+		}
+		if !fits[a.Kind] || s.State == recovery.Current || s.State == recovery.Reuse || s.State == recovery.Empty {
+			t.Errorf("%s of %s, which is %s: %s", a.Kind, s.ID, s.State, kind)
+		}
+		if a.Fingerprint == "" || a.Fingerprint != s.Fingerprint || a.Object != "/var/mqm/log/QM1/active/"+s.ID.Name ||
+			a.QueueManager != "QM1" || a.Reason == "" || (a.Store != "") != (a.Kind == plugins.KindArchive) {
+			t.Errorf("%+v", a)
+		}
+		return
+	}
+	t.Errorf("%s acts on unknown segment %s", a.ID, a.Segment)
+}
+
+// An archive action waits for nothing. A delete waits for its own copy and the previous
+// delete; mark-archived waits only for its own copy.
+func TestScenarioActions(t *testing.T) {
+	vault := plantest.Bundled[1]
+	saved := vault
+	saved.Promise.Strategy = recovery.Conservative
+	tests := []struct {
+		file    string
+		request plugins.Request
+		want    string
+	}{
+		{"case17.mqt", plantest.Bundled[0], "delete-1 995; delete-2 996 after delete-1; delete-3 997 after delete-2"},
+		{"case17.mqt", saved, "archive-1 995; delete-2 995 after archive-1; archive-3 996; delete-4 996 after archive-3 delete-2; archive-5 997; delete-6 997 after archive-5 delete-4"},
+		{"case17.mqt", plantest.Bundled[2], ""},
+		{"case12_automatic.mqt", vault, ""},
+		{"case13_replicated.mqt", vault, ""},
+		{"case24_missing.mqt", vault, ""},
+		{"case24_replicated.mqt", vault, ""},
+		{"case36.mqt", plantest.Bundled[0], ""},
+		{"case36.mqt", vault, "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
+		{"case36_copied.mqt", vault, "mark-archived-1 127; archive-2 128; mark-archived-3 128 after archive-2; archive-4 129; mark-archived-5 129 after archive-4"},
+		{"case36.mqt", plantest.Bundled[2], "archive-1 127; mark-archived-2 127 after archive-1; archive-3 128; mark-archived-4 128 after archive-3; archive-5 129; mark-archived-6 129 after archive-5"},
+	}
+	for _, test := range tests {
+		t.Run(test.file+"/"+test.request.Promise.Strategy.String(), func(t *testing.T) {
+			if got := plantest.Actions(planTranscript(t, openTestdata(t, test.file), test.request, nil)); got != test.want {
+				t.Errorf("\n got %s\nwant %s", got, test.want)
+			}
+		})
+	}
+}
+
+// min_age counts from when an extent stopped being needed, not from its modification
+// time.
+func TestMinAgeIgnoresFileTime(t *testing.T) {
+	request := plantest.Bundled[0]
+	request.Promise.MinAge = 7 * day
+	plan := planTranscript(t, openTestdata(t, "case21.mqt"), request, nil)
+	if got, want := plantest.Verdicts(plan), "100-101 delete, 102-103 hold, 104-130 keep"; got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+}
+
+func TestScenarioMessages(t *testing.T) {
+	tests := []struct {
+		file string
+		code finding.Code
+		want string
+	}{
+		{"case12.mqt", finding.MediaNotMoving, "QM1: the media recovery point is 57 extents behind the current extent (S0000000.LOG, MEDIALOG"},
+		{"case12.mqt", finding.MediaNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00 (137 days)"},
+		{"case12.mqt", finding.PinnedByQueue, "QM1: the media recovery point is held at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
+		{"case12.mqt", finding.NeverImaged, "QM1: queues with no media image since the oldest extent: ORDERS.PARKED (depth 418)"},
+		{"case12_automatic.mqt", finding.ManagerRemoves, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},
+		{"case13_replicated.mqt", finding.ManagerRemoves, "the log is REPLICATED"},
+		{"case18.mqt", finding.PinnedByUnit, "QM1: the restart recovery point is held at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
+		{"case36.mqt", finding.ManagerRemoves, "LogManagement=Archive: the queue manager removes and reuses extents itself once they are superfluous and marked as archived, regardless of the"},
+		{"case36.mqt", finding.StoreNotConfigured, "QM1: the queue manager is waiting for 3 of its extents to be archived, but the task has no store"},
+	}
+	for _, test := range tests {
+		if got := plantest.Text(planTranscript(t, openTestdata(t, test.file), plantest.Bundled[0], nil), test.code); !strings.Contains(got, test.want) {
+			t.Errorf("%s %s:\n got %s\nwant %s", test.file, test.code, got, test.want)
+		}
+	}
+}

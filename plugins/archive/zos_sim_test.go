@@ -1,0 +1,115 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// historyHost answers queries from the simulator, and NOTE with its page set backups.
+type historyHost struct {
+	*zostest.History
+	strategy    recovery.Strategy
+	generations int64
+}
+
+// retentions are ways to keep the newest two page set backups. With 0 generations,
+// the notes of older ones have ended.
+var retentions = []historyHost{
+	{strategy: recovery.Aggressive}, {strategy: recovery.Aggressive, generations: 2},
+	{strategy: recovery.Conservative, generations: 1}, {strategy: recovery.FastStartup, generations: 1},
+}
+
+func (h historyHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if !q.Language.OfHost() {
+		return h.Group.Ask(ctx, q)
+	}
+	var answer mq.Answer
+	if q.Language == mq.Note && q.QueueManager != "QSG1" {
+		answer.Body = []byte("ID,AT,KIND,POSITION,TEXT\n")
+		for i, b := range h.PageSetBackups {
+			if h.generations == 0 && i < len(h.PageSetBackups)-2 {
+				continue
+			}
+			answer.Body = fmt.Appendf(answer.Body, "%d,%s,pageset-backup,%016X,restart=%016[3]X\n", i+1, b.At.Format(time.RFC3339), b.RestartRBA[q.QueueManager])
+		}
+	}
+	return answer, nil
+}
+
+// prune deletes or migrates everything that the plugin plans, without the host's deletion
+// guard, which could only hide a mistake. It runs twice to reach both log copies.
+func (h historyHost) prune(t *testing.T) (deleted int) {
+	config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{archives.GenerationsSetting: h.generations})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		plan, err := Plugin{}.Plan(t.Context(), plugins.Request{
+			Target: h.Group.Target(), Config: config, Round: 1,
+			Promise: recovery.Promise{Strategy: h.strategy, Unsaved: recovery.DeleteUnsaved},
+		}, plantest.NewHost(h))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(plan.Actions) == 0 {
+			break
+		}
+		for _, action := range plan.Actions {
+			statement, _ := idcams.Delete(action.Segment.Name, false)
+			language, success := mq.IDCAMS, "IDC0550I"
+			if action.Kind == plugins.KindArchive {
+				language, statement, success = mq.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"
+			}
+			answer, err := h.Group.Submit(mq.Question{Language: language, QueueManager: action.QueueManager, Text: statement})
+			if err != nil || !strings.Contains(string(answer.Body), success) {
+				t.Fatalf("%s: %v\n%s", statement, err, answer.Body)
+			}
+		}
+		deleted += len(plan.Actions)
+	}
+	return deleted
+}
+
+func TestRecoveryAfterPruning(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long and sequential")
+	}
+	histories, pruned, deleted, messages := testrun.Pick(20, 1000), 0, 0, 0
+	for i := range histories {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			r := testrun.Rand(i)
+			h, before := retentions[i%len(retentions)], deleted
+			h.History = zostest.New(t, r)
+			for range 8 {
+				h.Run(20 + r.IntN(60))
+				if r.IntN(3) > 0 { // otherwise members may be down and structures failed
+					h.Repair()
+					h.Advance(time.Minute)
+				}
+				deleted += h.prune(t)
+			}
+			if deleted > before {
+				pruned++
+			}
+			messages += h.Verify()
+		})
+	}
+	t.Logf("%d archive logs deleted or migrated in %d of %d histories; %d messages recovered", deleted, pruned, histories, messages)
+	if pruned < histories/2 {
+		t.Error("too few histories had a deletion")
+	}
+}

@@ -1,0 +1,191 @@
+package cfbackup
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/plugintest"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+func TestConformance(t *testing.T) {
+	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
+		Rounds:     testrun.Pick(1, 5),
+		Transcript: plantest.Parse(t, exampleText(t)), Tree: t.TempDir(), Settings: withBackupMember(map[string]any{"recovery_set": true}),
+	})
+}
+
+func TestDescribe(t *testing.T) {
+	d := Plugin{Version: "1.2.3"}.Describe()
+	if d.Name != Name || d.Version != "1.2.3" || !slices.Equal(d.Platforms, []mq.Platform{mq.ZOS}) || !slices.Equal(d.Actions, []plugins.Kind{plugins.KindCommand}) {
+		t.Errorf("%+v", d)
+	}
+	for _, f := range d.Schema.Fields {
+		if f.Name == "" || !strings.HasSuffix(f.Doc, ".") || f.Default == nil {
+			t.Errorf("%+v", f)
+		}
+	}
+	for _, invalid := range []map[string]any{{"interval": 25 * time.Hour}, {"exclint": 29 * time.Second}, {"exclint": 601 * time.Second}, {"nearly_empty": int64(0)}, {"recover": true}} {
+		if _, err := schema.New(d.Schema, invalid); err == nil {
+			t.Errorf("%v is accepted", invalid)
+		}
+	}
+}
+
+func TestWindow(t *testing.T) {
+	for text, want := range map[string][3]bool{ // at 21:59, 22:00 and 04:59
+		"22:00-05:00": {false, true, true}, "21:00-22:00": {true, false, false}, " 4:00 - 5:00 ": {false, false, true},
+	} {
+		m, err := parseWindow(text)
+		got := [3]bool{m.contains(21*time.Hour + 59*time.Minute), m.contains(22 * time.Hour), m.contains(4*time.Hour + 59*time.Minute)}
+		if err != nil || got != want {
+			t.Errorf("%q: %v, %v", text, got, err)
+		}
+	}
+	for _, text := range []string{"22:00", "22-05", "22:00-22:00", "24:00-05:00", "night", "-"} {
+		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"window": text})
+		if err != nil {
+			t.Fatal(err)
+		}
+		diagnostics := Plugin{}.Check(t.Context(), plugins.Request{Config: config})
+		if len(diagnostics) != 1 || diagnostics[0].Path != "window" {
+			t.Errorf("%q: %v", text, diagnostics)
+		}
+	}
+}
+
+// countingHost counts queries and checks that each command is read-only.
+type countingHost struct {
+	plantest.Host
+	t     *testing.T
+	count map[mq.Question]int
+}
+
+func (a countingHost) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	a.count[q]++
+	if class, _, err := classify.Classify(q.Language, q.Text); q.Language == mq.MQSC && (class != classify.Display || err != nil) {
+		a.t.Errorf("query %s is classified as %s, %v", q, class, err)
+	}
+	return a.Host.Ask(ctx, q)
+}
+
+// Each query is sent once, is read-only and uses a language that Describe lists.
+func TestQueries(t *testing.T) {
+	script := plantest.Parse(t, exampleText(t))
+	host := countingHost{plantest.NewHost(script.Player()), t, map[mq.Question]int{}}
+	plan, err := Plugin{}.Plan(t.Context(), newRequest(t, script, withBackupMember(nil)), host)
+	if err != nil || len(plan.Actions) != 2 {
+		t.Fatalf("%+v, %v", plan.Actions, err)
+	}
+	d := Plugin{}.Describe()
+	for q, n := range host.count {
+		if n != 1 || !slices.Contains(d.Languages, q.Language) {
+			t.Errorf("%d times: %s", n, q)
+		}
+	}
+}
+
+// A failed query gives a finding and never the verdict yes.
+func TestFailedQuery(t *testing.T) {
+	example := exampleText(t)
+	for _, header := range []string{
+		"MQSC QSG1: DISPLAY CFSTRUCT(*) ALL", "MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", "JOB QMA1: CSQJU004", "JOB QMBK: CSQJU004",
+		"DB2 QSG1: CSQ.ADMIN_B_STRBACKUP", "MQSC QSG1: DISPLAY GROUP",
+	} {
+		plan := planText(t, strings.Replace(example, ">>> "+header, ">>> ERROR "+header, 1), withBackupMember(nil))
+		if plan.Objects[0].Verdict == "yes" || len(plan.Findings) == 0 {
+			t.Errorf("%s: %s\n%s", header, plan.Objects[0].Verdict, dumpPlan(plan))
+		}
+	}
+	plan := planText(t, ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n", withBackupMember(nil))
+	if len(plan.Actions) > 0 || plan.Objects[0].Verdict != "not known" {
+		t.Errorf("%s", dumpPlan(plan))
+	}
+}
+
+// Every output layout must give the same plan.
+func TestLayouts(t *testing.T) {
+	g := zostest.Group(zostest.Size{Members: 3, Structures: 4, Archives: 8})
+	want := ""
+	for _, layout := range zostest.Layouts() {
+		plan := planText(t, string(zostest.Transcript(g, layout)), withBackupMember(nil))
+		got := plan.Objects[0].Verdict + " " + formatCommands(plan)
+		if want == "" {
+			want = got
+		}
+		if got != want || !strings.HasPrefix(got, "yes QMBK: BACKUP") {
+			t.Errorf("%s\n got %s\nwant %s\n%s", layout, got, want, plantest.Codes(plan))
+		}
+	}
+}
+
+func TestOverdueBackup(t *testing.T) {
+	for age, want := range map[time.Duration]finding.Code{
+		time.Hour: "", 119 * time.Minute: "", 2 * time.Hour: finding.BackupLate, 23*time.Hour + 59*time.Minute: finding.BackupLate, day: finding.BackupDayOld,
+	} {
+		g := newGroup()
+		setBackupAge(&g, 0, age)
+		pl := plannerFor(t, &g, withBackupMember(nil))
+		var got finding.Code
+		for _, f := range pl.findings(pl.buildSchedule()) {
+			if (f.Code == finding.BackupLate || f.Code == finding.BackupDayOld) && strings.Contains(f.Text, "APP1") {
+				got = f.Code
+			}
+		}
+		if got != want {
+			t.Errorf("%s: %q, want %q", age, got, want)
+		}
+	}
+}
+
+// Cancellation gives an error, never a partial plan. A stand-alone queue manager has
+// nothing to back up.
+func TestCancelledOrStandalone(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	script := plantest.Parse(t, exampleText(t))
+	request := newRequest(t, script, withBackupMember(nil))
+	if plan, err := (Plugin{}).Plan(ctx, request, plantest.NewHost(script.Player())); err == nil {
+		t.Errorf("%+v", plan)
+	}
+	request.Target = mq.Target{Name: "QM01", Platform: mq.ZOS}
+	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(script.Player()))
+	if err != nil || len(plan.Actions)+len(plan.Findings)+len(plan.Objects) > 0 {
+		t.Errorf("%+v, %v", plan, err)
+	}
+}
+
+func TestTaskOverridesBackupMember(t *testing.T) {
+	g := newGroup()
+	pl := plannerFor(t, &g, nil)
+	if pl.request.Target.Backup = "QMA1"; pl.dedicatedMember() != "QMA1" {
+		t.Error(pl.dedicatedMember())
+	}
+	pl = plannerFor(t, &g, withBackupMember(nil))
+	if pl.request.Target.Backup = "QMA1"; pl.dedicatedMember() != "QMBK" {
+		t.Error(pl.dedicatedMember())
+	}
+}
+
+// BenchmarkPlan plans the largest supported group.
+func BenchmarkPlan(b *testing.B) {
+	text := string(zostest.Transcript(zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 500}), zostest.CommandServer))
+	script := plantest.Parse(b, text)
+	request := newRequest(b, script, map[string]any{"backup_queue_manager": "QMBK"})
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, err := (Plugin{}).Plan(b.Context(), request, plantest.NewHost(script.Player())); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

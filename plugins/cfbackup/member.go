@@ -1,0 +1,206 @@
+package cfbackup
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// check is the result of one precondition for taking backups.
+type check struct {
+	name   string
+	state  answer
+	detail string
+}
+
+// candidate is a member evaluated for taking backups.
+type candidate struct {
+	name   string
+	checks []check
+	space  logSpace
+	// unreadable explains, by structure, why the member cannot read one of its data sets.
+	unreadable map[string]string
+}
+
+// isEligible reports whether all checks passed. Unknown counts as failed, because images
+// that overrun the active logs would stop the member.
+func (m candidate) isEligible() bool {
+	return !slices.ContainsFunc(m.checks, func(c check) bool { return c.state != yes })
+}
+
+// problems describes the failed checks.
+func (m candidate) problems() string {
+	var failed []string
+	for _, c := range m.checks {
+		if c.state != yes {
+			failed = append(failed, c.name+": "+c.detail)
+		}
+	}
+	return strings.Join(failed, "; ")
+}
+
+// evaluateMember checks that a member is in the group, active and connected to Db2, that
+// its command server responds, and that its log is not suspended and has free space.
+func (pl planner) evaluateMember(name string) candidate {
+	c := candidate{name: name, unreadable: map[string]string{}}
+	m, ok := pl.group.Member(name)
+	isListed := func(m zos.Member) bool { return m.Number.Known || m.Status != zos.MemberUnknown }
+	if !ok || !isListed(*m) && slices.ContainsFunc(pl.group.Members, isListed) {
+		c.checks = []check{{"member", no, fmt.Sprintf("DISPLAY GROUP does not list %s", name)}}
+		return c
+	}
+	c.space = activeLogSpace(m)
+	c.checks = []check{
+		{"state", stateIs(string(m.Status), string(zos.MemberActive), string(zos.MemberUnknown)), string(m.Status)},
+		checkCommandServer(m),
+		{"Db2", stateIs(m.DB2Connection, db2Active, ""), orNotKnown(m.DB2Connection)},
+		pl.checkActiveLog(m, c.space),
+	}
+	for i := range pl.group.DataSets {
+		d := &pl.group.DataSets[i]
+		if reason := whyUnreadable(d, name); reason != "" && c.unreadable[d.Structure] == "" {
+			c.unreadable[d.Structure] = reason
+		}
+	}
+	return c
+}
+
+// stateIs compares a state with the wanted one. An empty state, or the one given as
+// unknown, yields notKnown.
+func stateIs(state, want, unknown string) answer {
+	switch state {
+	case want:
+		return yes
+	case unknown, "":
+		return notKnown
+	}
+	return no
+}
+
+// checkCommandServer checks that the member's command server responds; CMDSCOPE depends
+// on it. If members were queried individually, any response from the member proves this.
+func checkCommandServer(m *zos.Member) check {
+	switch {
+	case m.CommandServer == zos.Yes, m.CommandServer == zos.Unsaid && m.Log.Known:
+		return check{"command server", yes, "responding"}
+	case m.CommandServer == zos.No:
+		return check{"command server", no, "not responding"}
+	}
+	return check{"command server", notKnown, "not queried"}
+}
+
+func orNotKnown(text string) string {
+	if text == "" {
+		return "not known"
+	}
+	return text
+}
+
+// checkActiveLog checks the log that the images would be written to.
+func (pl planner) checkActiveLog(m *zos.Member, r logSpace) check {
+	c := check{"log", yes, "free: " + r.String()}
+	switch {
+	case !m.Log.Known:
+		c.state, c.detail = notKnown, "not known"
+	case m.Log.Suspended == zos.Yes:
+		c.state, c.detail = no, "suspended (SUSPEND QMGR LOG)"
+	case onLastLog(m):
+		c.state, c.detail = no, fmt.Sprintf("%d of %d active logs are not archived yet", m.Log.ToOffload.Value, m.Log.Total.Value)
+	case !r.known:
+		c.state, c.detail = notKnown, "free active log space is unknown"
+	}
+	return c
+}
+
+// whyUnreadable returns why a member cannot read a shared message data set, or "". A
+// backup reads all data sets of the structure and otherwise fails with reason 00C50D00.
+func whyUnreadable(d *zos.DataSet, member string) string {
+	if d.Access != "" && d.Access != "ENABLED" {
+		return fmt.Sprintf("the data set of %s has ACCESS(%s)", d.Owner, d.Access)
+	}
+	if d.Status == zos.Failed || d.Status == zos.InRecover {
+		return fmt.Sprintf("the data set of %s has STATUS(%s)", d.Owner, d.Status)
+	}
+	for i := range d.Connections {
+		if c := &d.Connections[i]; c.Viewer == member && c.Useless() {
+			return fmt.Sprintf("%s cannot read the data set of %s: STATUS(%s) AVAIL(%s); "+
+				"first issue START SMDSCONN(%s) CFSTRUCT(%s) CMDSCOPE(%s)",
+				member, d.Owner, c.Status, c.Available, d.Owner, d.Structure, member)
+		}
+	}
+	return ""
+}
+
+// describeTraffic describes signs that applications use a member: connections, and
+// messages in its own data sets. The dedicated member should have none, so that its log
+// holds only images.
+func describeTraffic(g *zos.Group, member string) string {
+	var signs []string
+	if m, ok := g.Member(member); ok && len(m.Applications) > 0 {
+		signs = append(signs, "connected to "+member+": "+listApplications(m))
+	}
+	var messages int64
+	for _, d := range g.DataSets {
+		if d.Owner == member && d.Usage.Messages.Known {
+			messages += d.Usage.Messages.Value
+		}
+	}
+	if messages > 0 {
+		signs = append(signs, fmt.Sprintf("%d messages in the shared message data sets were put through %s", messages, member))
+	}
+	return strings.Join(signs, "; ")
+}
+
+// listApplications lists the applications connected to a member, including the job that
+// ran the query.
+func listApplications(m *zos.Member) string {
+	const maxListed = 5
+	if !m.HasApplications {
+		return "not known"
+	}
+	var names []string
+	for i, a := range m.Applications {
+		if i == maxListed {
+			names = append(names, fmt.Sprintf("and %d more", len(m.Applications)-maxListed))
+			break
+		}
+		name := strings.TrimSpace(a.Name + " (" + orNotKnown(a.Type) + ")")
+		if a.Channel != "" {
+			name = a.Channel + " (channel)"
+		}
+		if a.Count > 1 {
+			name += fmt.Sprintf(" %d times", a.Count)
+		}
+		names = append(names, name)
+	}
+	if len(names) == 0 {
+		return "none"
+	}
+	return strings.Join(names, ", ")
+}
+
+func (pl planner) dedicatedMember() string { return backupMember(pl.request) }
+
+// backupMember returns the dedicated backup member. The task's setting overrides the
+// target's.
+func backupMember(request plugins.Request) string {
+	if name := request.Config.String("backup_queue_manager"); name != "" {
+		return strings.ToUpper(name)
+	}
+	return request.Target.Backup
+}
+
+// candidates evaluates the dedicated member and then those listed in stand_in.
+func (pl planner) candidates() []candidate {
+	var all []candidate
+	for _, name := range append([]string{pl.dedicatedMember()}, pl.request.Config.Strings("stand_in")...) {
+		name = strings.ToUpper(name)
+		if name != "" && !slices.ContainsFunc(all, func(p candidate) bool { return p.name == name }) {
+			all = append(all, pl.evaluateMember(name))
+		}
+	}
+	return all
+}

@@ -1,0 +1,194 @@
+package cfbackup
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+)
+
+// model is a group together with the ground truth: which logs are readable and where each
+// structure's recovery starts.
+type model struct {
+	group zos.Group
+	logs  map[string][]logRange // by member, oldest first
+	began map[string]bsds.LRSN  // start of each structure's backup
+	from  map[string]bsds.LRSN  // start of its recovery, which is earlier by EXCLINT
+}
+
+// logRange is a range of a member's log.
+type logRange struct {
+	start, end bsds.LRSN // end is zero for the current log
+	readable   bool
+}
+
+// drawModel draws a group and damages its logs: data sets missing from the catalog or
+// BSDS, in one or both copies, the oldest or at random, and BSDS prints missing
+// altogether.
+func drawModel(rt *rapid.T) model {
+	md := model{logs: map[string][]logRange{}, began: map[string]bsds.LRSN{}, from: map[string]bsds.LRSN{}}
+	md.group = zostest.Group(zostest.Size{Members: 3, Structures: 3, Archives: 8})
+	for i := range md.group.Structures {
+		md.takeBackup(rt, &md.group.Structures[i])
+	}
+	md.drawUsage(rt)
+	for i := range md.group.Members {
+		md.damageLogs(rt, &md.group.Members[i])
+	}
+	return md
+}
+
+// takeBackup places a structure's backup in a random archive log and chooses the members
+// whose logs a recovery reads.
+func (md *model) takeBackup(rt *rapid.T, s *zos.Structure) {
+	member := md.group.Members[rapid.IntRange(0, 2).Draw(rt, "taker")]
+	logs := member.BSDS.Archive[0]
+	log := logs[rapid.IntRange(2, len(logs)-1).Draw(rt, "log")]
+	size := log.End.Value() - log.Start.Value()
+	at := rapid.Uint64Range(0, size/2).Draw(rt, "at")
+	start, _ := log.Start.Add(at)
+	end, _ := start.Add(size / 2)
+	began, _ := log.StartLRSN.Add(rapid.Uint64Range(0, log.EndLRSN.Value()-log.StartLRSN.Value()).Draw(rt, "began"))
+	const second = 1_000_000 / 16 // in units of an LRSN
+	md.began[s.Name] = began
+	md.from[s.Name], _ = began.Sub(second * rapid.Uint64Range(0, 600).Draw(rt, "left out"))
+	s.Backup.QueueManager, s.Backup.Start, s.Backup.End = member.Name, start, end
+	s.Backup.Logs = []string{member.Name}
+	for _, m := range md.group.Members {
+		if m.Name != member.Name && rapid.Bool().Draw(rt, "uses") {
+			s.Backup.Logs = append(s.Backup.Logs, m.Name)
+		}
+	}
+	s.Connections = slices.DeleteFunc(s.Connections, func(c zos.StructureConnection) bool { return !slices.Contains(s.Backup.Logs, c.Member) })
+	for i, row := range md.group.Repository {
+		if row.Structure == s.Name {
+			md.group.Repository[i].QueueManager, md.group.Repository[i].Start, md.group.Repository[i].End = member.Name, start, end
+		}
+	}
+}
+
+// drawUsage decides at random which members report the oldest backup's LRSN.
+func (md *model) drawUsage(rt *rapid.T) {
+	var oldest bsds.LRSN
+	for _, from := range md.began {
+		if !oldest.Known() || from.Before(oldest) {
+			oldest = from
+		}
+	}
+	for i := range md.group.Members {
+		u := &md.group.Members[i].Usage.Structures
+		u.From, u.Printed = oldest, rapid.Bool().Draw(rt, "usage")
+	}
+}
+
+// damageLogs removes some of a member's data sets and records which ranges remain
+// readable.
+func (md *model) damageLogs(rt *rapid.T, m *zos.Member) {
+	p := m.BSDS
+	damage := rapid.IntRange(0, 5).Draw(rt, "harm") // 0 and 1: none
+	dropped := 0
+	if damage == 2 {
+		dropped = rapid.IntRange(1, 6).Draw(rt, "dropped")
+	}
+	logs := slices.Clone(p.Archive[0])
+	lost := map[string]bool{}
+	for c := range bsds.Copies {
+		p.Archive[c] = p.Archive[c][dropped:]
+		for _, log := range p.Archive[c] {
+			if damage >= 3 && rapid.IntRange(0, 3).Draw(rt, "gone") == 0 {
+				lost[log.DataSet] = true
+			}
+		}
+	}
+	switch damage {
+	case 3, 4:
+		md.uncatalogue(m, lost)
+	case 5:
+		for c := range bsds.Copies {
+			p.Archive[c] = slices.DeleteFunc(slices.Clone(p.Archive[c]), func(log bsds.Log) bool { return lost[log.DataSet] })
+		}
+	}
+	stopped := damage == 4 && rapid.Bool().Draw(rt, "stopped")
+	for _, log := range logs {
+		at := logRange{start: log.StartLRSN, end: log.EndLRSN}
+		for c := range bsds.Copies {
+			for _, archive := range p.Archive[c] {
+				at.readable = at.readable || archive.Start == log.Start && !lost[archive.DataSet]
+			}
+			for i, active := range p.Active[c] {
+				if stopped && !active.EndLRSN.Zero() && active.EndLRSN.Known() {
+					p.Active[c][i].Status = bsds.Stopped
+				}
+				at.readable = at.readable || active.Start == log.Start && p.Active[c][i].Status != bsds.Stopped
+			}
+		}
+		md.logs[m.Name] = append(md.logs[m.Name], at)
+	}
+	md.logs[m.Name] = append(md.logs[m.Name], logRange{start: currentLog(p).StartLRSN, readable: true})
+	if rapid.IntRange(0, 9).Draw(rt, "print") == 0 {
+		m.BSDS = nil
+	}
+}
+
+func (md *model) uncatalogue(m *zos.Member, lost map[string]bool) {
+	m.Archives.NonVSAM = slices.DeleteFunc(slices.Clone(m.Archives.NonVSAM), func(e idcams.NonVSAM) bool {
+		if lost[e.Name] {
+			m.Archives.Missing = append(m.Archives.Missing, e.Name)
+		}
+		return lost[e.Name]
+	})
+}
+
+// recoverable reports whether all logs needed to recover s are readable.
+func (md *model) recoverable(s zos.Structure) bool {
+	from := md.from[s.Name]
+	for _, name := range s.Backup.Logs {
+		if from.Before(md.logs[name][0].start) { // older than the oldest log
+			return false
+		}
+		for _, log := range md.logs[name] {
+			if !log.readable && (!log.end.Known() || !log.end.Before(from)) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// The answer may be yes only if all needed logs are readable, and no only if one is not.
+func TestReadinessMatchesModel(t *testing.T) {
+	seen := map[answer]int{}
+	rapid.Check(t, func(rt *rapid.T) {
+		md := drawModel(rt)
+		pl := plannerFor(t, &md.group, nil)
+		for _, s := range md.group.Structures {
+			r := pl.readiness[s.Name]
+			seen[r.answer]++
+			switch works := md.recoverable(s); {
+			case r.answer == yes && !works:
+				rt.Fatalf("%s: yes, but a needed log is lost (logs of %v from %s)", s.Name, s.Backup.Logs, md.from[s.Name])
+			case r.answer == no && works:
+				rt.Fatalf("%s: no, but all logs are readable: %v", s.Name, r.reasons)
+			}
+		}
+	})
+	if seen[yes] == 0 || seen[no] == 0 || seen[notKnown] == 0 {
+		t.Errorf("not every answer came up: %v", seen)
+	}
+	t.Log(seen)
+}
+
+func TestHealthyGroupIsRecoverable(t *testing.T) {
+	for _, size := range []zostest.Size{{Members: 2, Structures: 2, Archives: 3}, {Archives: 8}, {Members: 6, Structures: 5, Archives: 8}} {
+		g := zostest.Group(size)
+		pl := plannerFor(t, &g, nil)
+		if overall, reason := pl.groupReadiness(); overall != yes {
+			t.Errorf("%+v: %s: %s; %v", size, overall, reason, pl.readiness)
+		}
+	}
+}

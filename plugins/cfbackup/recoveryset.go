@@ -1,0 +1,132 @@
+package cfbackup
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+)
+
+// backsUpAll reports whether the run backs up every recoverable structure. A recovery set
+// requires this (IBM's "Alternative site recovery", step 3).
+func (pl planner) backsUpAll(sched schedule) bool {
+	hasBackup := false
+	for _, p := range sched.structures {
+		switch p.disposition {
+		case backUp:
+			hasBackup = true
+		case notRecoverable:
+		default:
+			return false
+		}
+	}
+	return hasBackup
+}
+
+// archivableMembers returns the members whose logs can be archived now. ARCHIVE LOG is
+// refused on the last free active log (CSQJ319I) and is of no use while logging is
+// suspended.
+func (pl planner) archivableMembers() []zos.Member {
+	return slices.DeleteFunc(slices.Clone(pl.group.Members), func(m zos.Member) bool { return whyNotArchivable(m) != "" })
+}
+
+// whyNotArchivable returns why a member's log cannot be archived now, or "".
+func whyNotArchivable(m zos.Member) string {
+	switch log := m.Log; {
+	case m.Status != zos.MemberActive:
+		return fmt.Sprintf("%s is %s", m.Name, m.Status)
+	case m.CommandServer != zos.Yes:
+		return "its command server is not responding"
+	case !log.Known || !log.ToOffload.Known || !log.Total.Known:
+		return "the state of its log is unknown"
+	case log.Suspended == zos.Yes:
+		return "its log is suspended"
+	case onLastLog(&m):
+		return fmt.Sprintf("it is on its last free active log: %d of %d are not archived yet (CSQJ319I)", log.ToOffload.Value, log.Total.Value)
+	}
+	return ""
+}
+
+// recoverySet describes the page sets, archive logs and Db2 backup table that were
+// shipped to another site, according to the notes.
+type recoverySet struct {
+	valid  answer
+	reason string
+
+	shipped  map[string]zos.Note // the newest note of each member
+	copied   time.Time           // time of the oldest of those notes, when the table was copied
+	fromLRSN bsds.LRSN           // the backups in the table need the logs from here
+}
+
+// shippedSet checks the last shipped recovery set, and returns false if none was noted.
+// Newer backups allow logs to be deleted that the shipped backups still need; the table
+// and archive logs must then be copied again.
+func (pl planner) shippedSet() (recoverySet, bool) {
+	set := recoverySet{shipped: map[string]zos.Note{}}
+	pageSets := map[string][]zos.Note{}
+	for _, n := range pl.group.Notes {
+		switch {
+		case n.Kind == zos.NotePageSets:
+			pageSets[n.On] = append(pageSets[n.On], n)
+		case n.Kind == zos.NoteShipped && n.Position != "" && n.At.After(set.shipped[n.On].At):
+			set.shipped[n.On] = n
+		}
+	}
+	var problems problemList
+	for _, member := range slices.Sorted(maps.Keys(set.shipped)) {
+		n := set.shipped[member]
+		if set.copied.IsZero() || n.At.Before(set.copied) {
+			set.copied = n.At
+		}
+		switch lrsn, err := n.LRSN(); {
+		case err != nil && !errors.Is(err, zos.ErrNoLRSN):
+			problems.add(notKnown, "%s of %s: %v", n, n.On, err)
+		case err == nil && (!set.fromLRSN.Known() || lrsn.Before(set.fromLRSN)):
+			set.fromLRSN = lrsn
+		}
+	}
+	if len(set.shipped) == 0 {
+		return set, false
+	}
+	if !set.fromLRSN.Known() {
+		problems.add(notKnown, "the notes do not give the LRSN from which logs are needed (lrsn=)")
+	}
+	for i := range pl.group.Members {
+		set.checkMember(&pl.group.Members[i], pageSets, &problems)
+	}
+	set.valid, set.reason = problems.answer(), strings.Join(append(problems.failures, problems.unknowns...), "; ")
+	return set, true
+}
+
+// checkMember checks that a member's part of the set is available.
+func (s *recoverySet) checkMember(m *zos.Member, pageSets map[string][]zos.Note, problems *problemList) {
+	note, ok := s.shipped[m.Name]
+	if !ok {
+		problems.add(notKnown, "there is no shipped note for %s", m.Name)
+		return
+	}
+	if !slices.ContainsFunc(pageSets[m.Name], func(n zos.Note) bool { return !n.At.After(note.At) }) {
+		problems.add(notKnown, "no earlier page set backup of %s is noted", m.Name)
+	}
+	if m.BSDS == nil {
+		problems.add(notKnown, "the BSDS of %s was not read", m.Name)
+		return
+	}
+	log := logmap.New(m)
+	if from, err := bsds.ParseRBA(note.Position); err != nil {
+		problems.add(notKnown, "the note of %s gives no RBA: %q", m.Name, note.Position)
+	} else {
+		a := log.FromRBA(from)
+		problems.add(answerOf(a.State), "the log of %s from %s: %s", m.Name, from, a.Reason)
+	}
+	if s.fromLRSN.Known() {
+		a := log.FromLRSN(s.fromLRSN)
+		problems.add(answerOf(a.State), "the log of %s: %s", m.Name, a.Reason)
+	}
+}

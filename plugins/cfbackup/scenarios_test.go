@@ -1,0 +1,194 @@
+package cfbackup
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// The example must give the results that its comments describe.
+func TestExample(t *testing.T) {
+	plan := planText(t, exampleText(t), withBackupMember(nil))
+	summary := plan.Objects[0]
+	if summary.Kind != kindRecovery || summary.Name != "QSG1" || summary.Verdict != "yes" || !strings.Contains(summary.Facts["advice"], "in one RECOVER command, so that each log is read only once") {
+		t.Errorf("summary %+v", summary)
+	}
+	want := "QMBK: BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30); QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)"
+	if got := formatCommands(plan); got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+	s := findObject(t, plan, kindStructure, "APPSTR1")
+	for fact, want := range map[string]string{
+		"backup_age": "3 min", "backup_by": "QMBK", "backup_start": "0000001C03551EAC", "backup_end": "0000001C035A8504", "backup_size": "0",
+		"image_in": "active logs", "logs_of": "QMA1,QMA2,QMBK", "recauto": "YES", "cfconlos": "ASQMGR", "size_used": "43", "entries_used": "78084",
+		"image_estimate": "345.6 KiB (from the last backup's RBA range)", "backed_up_on": "QMBK", "recover_now": "nothing to recover: RECOVER would be refused (CSQE102E)",
+	} {
+		if s.Facts[fact] != want {
+			t.Errorf("%s %q, want %q", fact, s.Facts[fact], want)
+		}
+	}
+	if len(plan.Pictures) != 1 || len(plan.Pictures[0].Rows) != 5 {
+		t.Errorf("charts %+v", plan.Pictures)
+	}
+}
+
+// Without a backup member nothing is planned, and the eligible members are listed.
+func TestNoBackupMemberConfigured(t *testing.T) {
+	plan := planText(t, exampleText(t), nil)
+	if len(plan.Actions) > 0 || !strings.Contains(findingText(plan, finding.NoBackupMember), "eligible but not configured: QMA1, QMA2, QMBK") {
+		t.Errorf("%s\n%s", formatCommands(plan), dumpPlan(plan))
+	}
+}
+
+// If QMBK cannot open a data set, that structure is skipped and START SMDSCONN is
+// suggested. The other structure is still backed up.
+func TestDataSetUnavailable(t *testing.T) {
+	own := "CSQM201I !QMBK CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nOPENMODE(READONLY)\nSTATUS(OPEN)\nAVAIL(NORMAL)"
+	broken := strings.NewReplacer("STATUS(OPEN)", "STATUS(ALLOCFAIL)", "AVAIL(NORMAL)", "AVAIL(ERROR)").Replace(own)
+	plan := planText(t, exampleText(t, own, broken), withBackupMember(nil))
+	if got := formatCommands(plan); got != "QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
+		t.Error(got)
+	}
+	if got := findingText(plan, finding.BackupBlocked); !strings.Contains(got, "START SMDSCONN(QMA1) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") {
+		t.Error(got)
+	}
+	plan = planText(t, exampleText(t, own, broken), withBackupMember(map[string]any{"stand_in": []string{"QMA2"}}))
+	if got := formatCommands(plan); got != "QMA2: BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA2) EXCLINT(30); QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
+		t.Errorf("with a fallback member: %s", got)
+	}
+	if !strings.Contains(findingText(plan, finding.StandInUsed), "QMA2 takes backups instead of QMBK") {
+		t.Error(plantest.Codes(plan))
+	}
+}
+
+// A failed backup leaves the old values in DISPLAY CFSTATUS, so the finding comes from
+// the console message.
+func TestFailedBackupIsReported(t *testing.T) {
+	failed := "N 4000000 SYSA     2026148 01:59:00.00 STC00123 00000090  CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50D00\n>>> HISTORY QSG1"
+	plan := planText(t, exampleText(t, ">>> HISTORY QSG1", failed), withBackupMember(nil))
+	got := findingText(plan, finding.BackupFailed)
+	if !strings.Contains(got, "APPSTR1") || !strings.Contains(got, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)") || strings.Contains(got, "CSQSYSAPPL") {
+		t.Error(got)
+	}
+	if findObject(t, plan, kindStructure, "APPSTR1").Facts["backup_end"] != "0000001C035A8504" {
+		t.Error("the last good backup changed")
+	}
+}
+
+// Unrecoverable structures are listed but are no error. CSQ_ADMIN is never mentioned.
+func TestUnrecoverableStructures(t *testing.T) {
+	plan := planText(t, exampleText(t), withBackupMember(nil))
+	for _, name := range []string{"APPSTR2", "APPSTR3"} {
+		if got := findObject(t, plan, kindStructure, name).Verdict; got != "not recoverable" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+	coverage := findingText(plan, finding.NotRecoverable)
+	if !strings.Contains(coverage, "protect only persistent messages; not recoverable: APPSTR2 (RECOVER(NO)), APPSTR3 (RECOVER(NO))") {
+		t.Error(coverage)
+	}
+	if strings.Contains(formatCommands(plan), "CSQ_ADMIN") || strings.Contains(dumpPlan(plan), zos.AdminStructure) {
+		t.Error("the plan mentions CSQ_ADMIN")
+	}
+	for _, f := range plan.Findings {
+		if f.Severity == finding.Critical {
+			t.Errorf("%+v", f)
+		}
+	}
+}
+
+// EXCLINT ranges from 30 to 600 seconds.
+func TestExclintRange(t *testing.T) {
+	for value, want := range map[time.Duration]string{30 * time.Second: "EXCLINT(30)", 10 * time.Minute: "EXCLINT(600)"} {
+		if got := formatCommands(planText(t, exampleText(t), withBackupMember(map[string]any{"exclint": value}))); strings.Count(got, want) != 2 {
+			t.Errorf("%s: %s", value, got)
+		}
+	}
+	for _, value := range []time.Duration{10 * time.Second, 15 * time.Minute, 0} {
+		if _, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"exclint": value}); err == nil {
+			t.Errorf("%s is accepted", value)
+		}
+	}
+}
+
+// The backup is 30 hours old. QMA1 retains archive logs for a day, and QMA2's BSDS holds
+// 1000 at 60 an hour. The advised interval is half the shortest lifetime.
+func TestArchiveLogLifetimes(t *testing.T) {
+	g := zos.Group{Members: []zos.Member{{Name: "QMA1", Archive: zos.Parameters{"ARCRETN": "1"}}, {Name: "QMA2"}, {Name: "QMBK", Archive: zos.Parameters{"ARCRETN": "14"}}}}
+	g.Members[1].BSDS = bsdsWithRate(60)
+	const age = 30 * time.Hour
+	for i, want := range []string{"ARCRETN(1) keeps the archive logs of QMA1 for 24 h", "1000 archive logs, at 60.0 an hour, keeps the archive logs of QMA2 for 16.7 h", ""} {
+		got := strings.Join(shortLifetimes(g.Members[i].Name, lifetimes(g.Members[i], g.Observed), age+time.Hour), "; ")
+		if want == "" && got != "" || !strings.Contains(got, want) {
+			t.Errorf("%s: %q", g.Members[i].Name, got)
+		}
+	}
+	if every, ok := maxBackupInterval(&g); !ok || formatDuration(every) != "8.3 h" {
+		t.Errorf("every %s, %v", every, ok)
+	}
+}
+
+// Every member that used the structure is checked, not only the one that took the backup.
+func TestRetentionCheckedOnAllMembers(t *testing.T) {
+	plan := planText(t, exampleText(t, "BKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)", "BKUPTIME(20.00.00)\nBKUPDATE(2026-05-26)"), withBackupMember(nil))
+	got := findingText(plan, finding.LogsExpire)
+	if !strings.Contains(got, "APPSTR1: ARCRETN(1) keeps the archive logs of QMA1 for 24 h; they are needed for 31 h") || strings.Contains(got, "CSQSYSAPPL") {
+		t.Error(got)
+	}
+	if !strings.Contains(findingText(plan, finding.BackupDayOld), "APPSTR1") || !strings.HasPrefix(formatCommands(plan), "QMBK: BACKUP CFSTRUCT(APPSTR1)") {
+		t.Error(plantest.Codes(plan))
+	}
+}
+
+// RECOVER is never planned. With one failed data set it would discard messages from a
+// working structure; with no failure it would be refused.
+func TestRecoverIsNeverPlanned(t *testing.T) {
+	row := "CFSTATUS(APPSTR1)\nTYPE(SMDS)\nSMDS(QMA2)\nSTATUS(ACTIVE)"
+	plan := planText(t, exampleText(t, row, strings.Replace(row, "ACTIVE", "FAILED", 1)), withBackupMember(nil))
+	got := findingText(plan, finding.StructureFailed)
+	for _, want := range []string{"APPSTR1 is ACTIVE", "data sets of QMA2 have failed", "marks the whole structure FAILED", "discards its nonpersistent messages", "RECAUTO(YES)", "minutes"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %q in %s", want, got)
+		}
+	}
+	if strings.Contains(formatCommands(plan), "RECOVER") || strings.Contains(formatCommands(plan), "APPSTR1") {
+		t.Error(formatCommands(plan))
+	}
+	other := findObject(t, plan, kindStructure, "CSQSYSAPPL").Facts["recover_now"]
+	if other != "nothing to recover: RECOVER would be refused (CSQE102E)" {
+		t.Error(other)
+	}
+}
+
+// A shipped recovery set becomes invalid once logs that its backups need are gone.
+func TestShippedRecoverySet(t *testing.T) {
+	shipped := func(lrsn string) string {
+		var b strings.Builder
+		for _, m := range [][2]string{{"QMA1", "0000002FC0007000"}, {"QMA2", "0000001320007000"}, {"QMBK", "0000001BC0007000"}} {
+			b.WriteString(m[0] + ",9,2026-05-27T22:00:00Z,shipped,,," + m[1] + ",restart=" + m[1] + " lrsn=" + lrsn + "\n")
+		}
+		return b.String()
+	}
+	set := func(lrsn string) string {
+		example := exampleText(t)
+		for line := range strings.Lines(shipped(lrsn)) {
+			name, row, _ := strings.Cut(line, ",")
+			header := ">>> NOTE " + name + ": notes\nID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"
+			example = strings.Replace(example, header, header+row, 1)
+		}
+		return example
+	}
+	valid := findObject(t, planText(t, set("E2BE49E29650"), withBackupMember(nil)), kindSet, "QSG1")
+	if valid.Verdict != "valid" {
+		t.Errorf("%+v", valid)
+	}
+	plan := planText(t, set("E2BD00000000"), withBackupMember(nil)) // before the oldest archive log
+	if got := findObject(t, plan, kindSet, "QSG1"); got.Verdict != "invalid" || findingText(plan, finding.RecoverySetInvalid) == "" {
+		t.Errorf("%+v", got)
+	}
+}

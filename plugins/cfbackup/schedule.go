@@ -1,0 +1,282 @@
+package cfbackup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/observe/zos"
+)
+
+// disposition is what a run does with a structure.
+type disposition string
+
+// The values appear in JSON reports.
+const (
+	backUp         disposition = "back up"
+	postponed      disposition = "wait"            // until the backup window, or until there is log space
+	busy           disposition = "busy"            // a backup or recovery is running
+	stuck          disposition = "stuck"           // a backup has been running for too long
+	blocked        disposition = "can't now"       // needs a repair first
+	notRecoverable disposition = "not recoverable" // by its definition; not an error
+	undetermined   disposition = "not known"
+)
+
+// structurePlan is the decision for one structure.
+type structurePlan struct {
+	structure   zos.Structure
+	disposition disposition
+	reason      string
+	image       imageSize
+	member      string // the member that takes the backup
+}
+
+// schedule holds the decisions for all structures.
+type schedule struct {
+	structures []structurePlan  // those to back up first, most urgent first
+	candidates []candidate      // the dedicated member first
+	imageBytes map[string]int64 // planned bytes per member
+}
+
+func (c schedule) candidate(name string) candidate {
+	for _, p := range c.candidates {
+		if p.name == name {
+			return p
+		}
+	}
+	return candidate{}
+}
+
+func (c schedule) hasEligibleMember() bool {
+	return slices.ContainsFunc(c.candidates, candidate.isEligible)
+}
+
+// buildSchedule decides which structures to back up, and on which members.
+func (pl planner) buildSchedule() schedule {
+	c := schedule{candidates: pl.candidates(), imageBytes: map[string]int64{}}
+	for _, s := range pl.group.Structures {
+		c.structures = append(c.structures, pl.planStructure(s, c.candidates))
+	}
+	slices.SortStableFunc(c.structures, func(a, b structurePlan) int {
+		return cmp.Or(cmp.Compare(rank(a.disposition), rank(b.disposition)), cmp.Compare(pl.urgency(b.structure), pl.urgency(a.structure)), cmp.Compare(a.structure.Name, b.structure.Name))
+	})
+	pl.applyBudget(&c)
+	return c
+}
+
+func rank(c disposition) int {
+	if c == backUp {
+		return 0
+	}
+	return 1
+}
+
+// urgency returns a sort key: highest for a structure that was never backed up, then by
+// backup age.
+func (pl planner) urgency(s zos.Structure) time.Duration {
+	const never = 1 << 62
+	if !s.Backup.Taken() {
+		return never
+	}
+	if age, ok := pl.clock.age(s.Backup.EndedAt); ok {
+		return age
+	}
+	return never - 1
+}
+
+// planStructure decides on one structure, ignoring the other images of the run.
+func (pl planner) planStructure(s zos.Structure, candidates []candidate) structurePlan {
+	p := structurePlan{structure: s, image: estimateImage(pl.group, s)}
+	p.disposition, p.reason = pl.checkState(s)
+	if p.disposition != backUp {
+		return p
+	}
+	if p.disposition, p.reason = pl.checkDue(s); p.disposition != backUp {
+		return p
+	}
+	reason := "no member can back it up"
+	withSpace := "" // the first member whose log has space for the image
+	for _, m := range slices.Backward(candidates) {
+		switch {
+		case !m.isEligible():
+		case m.unreadable[s.Name] != "":
+			reason = m.unreadable[s.Name]
+		case p.image.bytes <= m.space.free || pl.request.Config.Bool("exceed_active_logs"):
+			withSpace = m.name
+		default:
+			p.member = m.name
+		}
+	}
+	if p.member = cmp.Or(withSpace, p.member); p.member == "" {
+		p.disposition, p.reason = blocked, reason
+	}
+	return p
+}
+
+// checkState returns backUp if the structure's state allows a backup, and otherwise the
+// reason.
+func (pl planner) checkState(s zos.Structure) (disposition, string) {
+	isRecoverable, known := s.Recoverable()
+	switch {
+	case known && !isRecoverable:
+		return notRecoverable, explainUnrecoverable(s)
+	case !known:
+		return undetermined, "CFLEVEL or RECOVER was not reported"
+	case s.Status == zos.InRecover || s.Backup.Status == zos.InRecover:
+		return busy, "a recovery is running"
+	case pl.readiness[s.Name].stuck != "":
+		return stuck, pl.readiness[s.Name].stuck
+	case s.Status == zos.InBackup || s.Backup.Status == zos.InBackup:
+		return pl.checkRunningBackup(s)
+	case s.Status == zos.Failed:
+		return blocked, "the structure has failed and must be recovered first"
+	case !s.Backup.Known:
+		return undetermined, "its last backup is unknown, so a new one could not be confirmed"
+	case isIncomplete(s.Backup):
+		return undetermined, "the position of its last backup is incomplete, so a new one could not be confirmed"
+	}
+	return backUp, ""
+}
+
+// isIncomplete reports whether a backup has a member but no RBA range, or the reverse. If
+// it has neither, it was never taken.
+func isIncomplete(b zos.Backup) bool {
+	if b.QueueManager == "" {
+		return b.Start.Known() && !b.Start.Zero() || b.End.Known() && !b.End.Zero()
+	}
+	return !b.Start.Known() || !b.End.Known()
+}
+
+func explainUnrecoverable(s zos.Structure) string {
+	if s.Defined.Recover == zos.No {
+		return fmt.Sprintf("RECOVER(NO) at CFLEVEL(%d): its messages are lost if it fails", s.Defined.Level.Value)
+	}
+	return fmt.Sprintf("CFLEVEL(%d): backups require level 3 or higher", s.Defined.Level.Value)
+}
+
+// checkRunningBackup describes a backup in progress. STATUS(INBACKUP) shows neither the
+// member nor the start time, so these come from console messages.
+func (pl planner) checkRunningBackup(s zos.Structure) (disposition, string) {
+	began, ok := unfinishedBackup(pl.group, s.Name)
+	if !ok {
+		return busy, "a backup is running; no message shows its member or start time"
+	}
+	text := fmt.Sprintf("%s has been backing it up since %s", began.Member, began.At)
+	age, known := pl.clock.age(began.At)
+	if !known || age <= pl.request.Config.Duration("stuck_after") {
+		return busy, text
+	}
+	return stuck, fmt.Sprintf("%s (%s). If %s failed in the meantime, an enqueue may be held until it restarts (CSQE101I, APAR PH63327)", text, formatDuration(age), began.Member)
+}
+
+// unfinishedBackup returns the start message (CSQE105I, CSQE120I) of the newest backup of
+// a structure that has no end message (CSQE121I, CSQE106E).
+func unfinishedBackup(g *zos.Group, structure string) (zos.Event, bool) {
+	open := map[string]zos.Event{} // by member
+	for _, e := range g.EventsOf("CSQE105", "CSQE120", "CSQE121", "CSQE106") {
+		if e.Structure != structure {
+			continue
+		}
+		if e.ID[:7] == "CSQE121" || e.ID[:7] == "CSQE106" {
+			delete(open, e.Member)
+			continue
+		}
+		if _, ok := open[e.Member]; !ok || e.ID[:7] == "CSQE105" {
+			open[e.Member] = e
+		}
+	}
+	var newest zos.Event
+	for _, e := range open {
+		if !e.At.IsZero() && (newest.At.IsZero() || e.At.After(newest.At.Time) || e.At.Equal(newest.At.Time) && e.Member < newest.Member) {
+			newest = e
+		}
+	}
+	return newest, !newest.At.IsZero()
+}
+
+// checkDue returns backUp if a backup is due. The window never postpones a backup that
+// has reached the interval.
+func (pl planner) checkDue(s zos.Structure) (disposition, string) {
+	config := pl.request.Config
+	age, known := pl.clock.age(s.Backup.EndedAt)
+	switch {
+	case !s.Backup.Taken():
+		return backUp, "it was never backed up"
+	case config.Bool("recovery_set"):
+		return backUp, "the recovery set needs a backup of every structure"
+	case !known:
+		return backUp, "the age of its backup is unknown"
+	case age >= config.Duration("interval"):
+		return backUp, fmt.Sprintf("its backup is %s old", formatDuration(age))
+	case age < config.Duration("skip_younger"):
+		return postponed, fmt.Sprintf("its backup is %s old, younger than skip_younger", formatDuration(age))
+	}
+	hours, err := parseWindow(config.String("window"))
+	if err != nil || !hours.isSet() {
+		return backUp, fmt.Sprintf("its backup is %s old", formatDuration(age))
+	}
+	if !hours.contains(sinceMidnight(pl.clock.toStamp(pl.clock.now).Time)) {
+		return postponed, fmt.Sprintf("its backup is %s old, and the backup window is closed", formatDuration(age))
+	}
+	full, isKnown := percentUsed(pl.group, s)
+	if !isKnown || full > config.Int("nearly_empty") {
+		return postponed, fmt.Sprintf("its backup is %s old, and its usage (%s) is not within nearly_empty", formatDuration(age), formatPercent(full, isKnown))
+	}
+	return backUp, fmt.Sprintf("it is %d%% full, and the backup window is open", full)
+}
+
+func formatPercent(n int64, known bool) string {
+	if !known {
+		return "unknown"
+	}
+	return fmt.Sprintf("%d%%", n)
+}
+
+// percentUsed returns the highest usage among a structure and its shared message data
+// sets.
+func percentUsed(g *zos.Group, s zos.Structure) (int64, bool) {
+	full, known := s.SizeUsed.Value, s.SizeUsed.Known
+	for _, d := range g.DataSets {
+		if d.Structure == s.Name && d.Usage.Part.Known {
+			full = max(full, d.Usage.Part.Value)
+		}
+	}
+	return full, known
+}
+
+// applyBudget postpones backups whose images, added to the earlier ones, would exceed
+// image_bytes or the member's free active log space. The first image is exempt from
+// image_bytes, so that every run makes progress.
+func (pl planner) applyBudget(sched *schedule) {
+	allowed, exceed := pl.request.Config.Int("image_bytes"), pl.request.Config.Bool("exceed_active_logs")
+	var total int64
+	for i := range sched.structures {
+		p := &sched.structures[i]
+		if p.disposition != backUp {
+			continue
+		}
+		space := sched.candidate(p.member).space
+		sum := sched.imageBytes[p.member] + p.image.bytes
+		switch {
+		case !p.image.known:
+			p.disposition, p.reason = blocked, "its image size is unknown, so a backup might fill the active logs"
+		case p.image.bytes > space.free && !exceed:
+			p.disposition, p.reason = blocked, fmt.Sprintf("its image, %s, exceeds the free active log space of %s, %s (see exceed_active_logs)", p.image, p.member, space)
+		case sum > space.free && sched.imageBytes[p.member] > 0, total > 0 && allowed > 0 && total+p.image.bytes > allowed:
+			p.disposition, p.reason = postponed, fmt.Sprintf("its image, %s, does not fit with the other images of this run", p.image)
+		default:
+			sched.imageBytes[p.member] = sum
+			total += p.image.bytes
+			continue
+		}
+		p.member = ""
+	}
+}
+
+// isOverdue checks a backup's age: twice the interval is a warning, and 24 hours, when
+// the queue managers issue CSQE041E, is critical.
+func (pl planner) isOverdue(s zos.Structure) (warn, critical bool) {
+	age, ok := pl.clock.age(s.Backup.EndedAt)
+	return ok && s.Backup.Taken() && age >= 2*pl.request.Config.Duration("interval"), ok && s.Backup.Taken() && age >= day
+}

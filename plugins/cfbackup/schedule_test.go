@@ -1,0 +1,335 @@
+package cfbackup
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+)
+
+func setBackupAge(g *zos.Group, i int, age time.Duration) {
+	g.Structures[i].Backup.EndedAt = mq.Stamp{Time: g.Now.Add(-age)}
+}
+
+// formatSchedule lists each structure's disposition: "APP1 back up".
+func formatSchedule(sched schedule) string {
+	var list []string
+	for _, p := range sched.structures {
+		list = append(list, p.structure.Name+" "+string(p.disposition))
+	}
+	return strings.Join(list, ", ")
+}
+
+func TestSchedule(t *testing.T) {
+	window := func(hours string) map[string]any { return map[string]any{"window": hours, "nearly_empty": int64(10)} }
+	tests := map[string]struct {
+		settings map[string]any
+		change   func(*zos.Group)
+		want     string
+	}{
+		"the oldest first": {nil, func(g *zos.Group) {
+			setBackupAge(g, 0, 20*time.Minute)
+			setBackupAge(g, 1, 50*time.Minute)
+			setBackupAge(g, 2, 5*time.Minute)
+		},
+			"APP2 back up, APP1 back up, CSQSYSAPPL back up"},
+		"never backed up comes first": {nil, func(g *zos.Group) {
+			setBackupAge(g, 0, 2*day)
+			g.Structures[2].Backup = zos.Backup{Known: true, Status: zos.None}
+			setBackupAge(g, 1, time.Hour)
+			g.DataSets = nil // their content would not fit in the active logs
+		}, "CSQSYSAPPL back up, APP1 back up, APP2 back up"},
+		"recent backups are skipped": {map[string]any{"skip_younger": 10 * time.Minute}, func(g *zos.Group) {
+			setBackupAge(g, 0, 5*time.Minute)
+			setBackupAge(g, 1, 10*time.Minute)
+			setBackupAge(g, 2, time.Hour)
+		},
+			"CSQSYSAPPL back up, APP2 back up, APP1 wait"},
+		"outside the window only if due": {window("03:00-05:00"), func(g *zos.Group) {
+			setBackupAge(g, 0, time.Hour)
+			setBackupAge(g, 1, 59*time.Minute)
+			setBackupAge(g, 2, 10*time.Minute)
+		},
+			"APP1 back up, APP2 wait, CSQSYSAPPL wait"},
+		"inside the window if nearly empty": {window("22:00-05:00"), func(g *zos.Group) {
+			used := []int64{5, 60, 10}
+			for i := range g.Structures {
+				setBackupAge(g, i, time.Duration(30-i)*time.Minute)
+				g.Structures[i].SizeUsed = zos.Of(used[i])
+			}
+			for i := range g.DataSets {
+				g.DataSets[i].Usage.Part = zos.Of(3)
+			}
+			g.DataSets[len(g.DataSets)-1].Usage.Part = zos.Of(80) // of CSQSYSAPPL
+		}, "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
+		"a recovery set needs all": {map[string]any{"recovery_set": true, "window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
+			setBackupAge(g, 0, 3*time.Minute)
+			setBackupAge(g, 1, 2*time.Minute)
+			setBackupAge(g, 2, time.Minute)
+		},
+			"APP1 back up, APP2 back up, CSQSYSAPPL back up"},
+		"failed or busy": {nil, func(g *zos.Group) {
+			g.Structures[0].Status = zos.Failed
+			g.Structures[1].Status = zos.InRecover
+			g.Structures[2].Backup.Status = zos.InBackup
+		}, "CSQSYSAPPL busy, APP2 busy, APP1 can't now"},
+		"unknown or not recoverable": {nil, func(g *zos.Group) {
+			g.Structures[0].Defined.Recover = zos.Unsaid
+			g.Structures[1].Backup = zos.Backup{}
+			g.Structures[2].Defined.Level = zos.Of(2)
+		}, "APP1 not known, APP2 not known, CSQSYSAPPL not recoverable"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			g := newGroup()
+			test.change(&g)
+			got := formatSchedule(plannerFor(t, &g, withBackupMember(test.settings)).buildSchedule())
+			if name == "failed or busy" || name == "unknown or not recoverable" { // order is irrelevant
+				got, test.want = sortList(got), sortList(test.want)
+			}
+			if got != test.want {
+				t.Errorf("\n got %s\nwant %s", got, test.want)
+			}
+		})
+	}
+}
+
+// If the last backup is only partly reported, a new one could not be confirmed and is not
+// planned.
+func TestIncompleteBackupData(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*zos.Backup)
+		want   disposition
+	}{
+		"complete":      {func(*zos.Backup) {}, backUp},
+		"no start":      {func(b *zos.Backup) { b.Start = zos.Position{} }, undetermined},
+		"no end":        {func(b *zos.Backup) { b.End = zos.Position{} }, undetermined},
+		"no member":     {func(b *zos.Backup) { b.QueueManager = "" }, undetermined},
+		"a member only": {func(b *zos.Backup) { b.Start, b.End = zos.Position{}, zos.Position{} }, undetermined},
+		"no time":       {func(b *zos.Backup) { b.EndedAt = mq.Stamp{} }, backUp},
+		"nothing":       {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.Active} }, backUp},
+		"never":         {func(b *zos.Backup) { *b = zos.Backup{Known: true, Status: zos.None} }, backUp},
+	} {
+		g := newGroup()
+		test.change(&g.Structures[0].Backup)
+		if got, reason := plannerFor(t, &g, withBackupMember(nil)).checkState(g.Structures[0]); got != test.want || (reason == "") != (got == backUp) {
+			t.Errorf("%s: %s, %s", name, got, reason)
+		}
+	}
+}
+
+func sortList(list string) string {
+	parts := strings.Split(list, ", ")
+	slices.Sort(parts)
+	return strings.Join(parts, ", ")
+}
+
+// The member and start time of a running backup come from console messages. After
+// stuck_after, it counts as stuck.
+func TestBusyOrStuck(t *testing.T) {
+	logEvent := func(g *zos.Group, age time.Duration, id string) {
+		g.Log = append(g.Log, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Stamp{Time: g.Now.Add(-age)}})
+	}
+	for name, test := range map[string]struct {
+		change func(*zos.Group)
+		want   disposition
+		why    string
+	}{
+		"no message":   {func(*zos.Group) {}, busy, "no message shows"},
+		"member known": {func(g *zos.Group) { logEvent(g, time.Minute, "CSQE105I"); logEvent(g, time.Minute/2, "CSQE120I") }, busy, "QMA1 has been backing it up"},
+		"an hour":      {func(g *zos.Group) { logEvent(g, time.Hour, "CSQE120I") }, busy, ""},
+		"longer": {func(g *zos.Group) {
+			logEvent(g, time.Hour+time.Second, "CSQE105I")
+			logEvent(g, time.Hour-time.Minute, "CSQE120I")
+		}, stuck, "PH63327"},
+		"earlier backup ended": {func(g *zos.Group) { logEvent(g, 3*time.Hour, "CSQE120I"); logEvent(g, 2*time.Hour, "CSQE121I") }, busy, "no message shows"},
+	} {
+		g := newGroup()
+		g.Structures[0].Status = zos.InBackup
+		test.change(&g)
+		got, reason := plannerFor(t, &g, withBackupMember(nil)).checkState(g.Structures[0])
+		if got != test.want || !strings.Contains(reason, test.why) {
+			t.Errorf("%s: %s, %s", name, got, reason)
+		}
+	}
+}
+
+// A member with one failed or unknown check is not used.
+func TestMemberSelection(t *testing.T) {
+	tests := map[string]struct {
+		change  func(*zos.Member)
+		problem string
+	}{
+		"healthy":                {func(*zos.Member) {}, ""},
+		"it has ended":           {func(m *zos.Member) { m.Status = zos.MemberInactive }, "state: INACTIVE"},
+		"its state is not known": {func(m *zos.Member) { m.Status = zos.MemberUnknown }, "state: UNKNOWN"},
+		"no command server":      {func(m *zos.Member) { m.CommandServer = zos.No }, "command server: not responding"},
+		"queried individually":   {func(m *zos.Member) { m.CommandServer = zos.Unsaid }, ""},
+		"Db2 disconnected":       {func(m *zos.Member) { m.DB2Connection = "PENDING" }, "Db2: PENDING"},
+		"Db2 is not known":       {func(m *zos.Member) { m.DB2Connection = "" }, "Db2: not known"},
+		"its log is suspended":   {func(m *zos.Member) { m.Log.Suspended = zos.Yes }, "SUSPEND QMGR LOG"},
+		"its log is not known":   {func(m *zos.Member) { m.Log.Known = false }, "log: not known"},
+		"no BSDS":                {func(m *zos.Member) { m.BSDS = nil }, "free active log space is unknown"},
+		"nothing is offloaded":   {func(m *zos.Member) { m.Log.ToOffload = zos.Of(3) }, "3 of 8 active logs"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			g := newGroup()
+			m, _ := g.Member("QMBK")
+			test.change(m)
+			pl := plannerFor(t, &g, withBackupMember(map[string]any{"stand_in": []string{"qma2", "QMBK"}}))
+			p := pl.evaluateMember("QMBK")
+			if p.isEligible() != (test.problem == "") || !strings.Contains(p.problems(), test.problem) {
+				t.Errorf("eligible %v, problems %q", p.isEligible(), p.problems())
+			}
+			want := map[bool]string{true: "QMBK", false: "QMA2"}[test.problem == ""]
+			for _, a := range pl.actions(pl.buildSchedule()) {
+				if a.QueueManager != want || a.Command.QueueManager != want || !strings.Contains(a.Command.Text, "CMDSCOPE("+want+")") {
+					t.Errorf("%s is for %s, want %s", a.Command.Text, a.QueueManager, want)
+				}
+			}
+		})
+	}
+	g := newGroup()
+	if p := plannerFor(t, &g, nil).evaluateMember("QMZ9"); p.isEligible() || !strings.Contains(p.problems(), "does not list QMZ9") {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestUnreadableDataSet(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*zos.DataSet)
+		why    string
+	}{
+		"open":                     {func(*zos.DataSet) {}, ""},
+		"closed":                   {func(problems *zos.DataSet) { connection(problems, "QMBK").Status = "CLOSED" }, ""},
+		"no answer":                {func(problems *zos.DataSet) { problems.Connections = nil }, ""},
+		"failed":                   {func(problems *zos.DataSet) { connection(problems, "QMBK").Status = "OPENFAIL" }, "START SMDSCONN(QMA1) CFSTRUCT(APP1) CMDSCOPE(QMBK)"},
+		"stopped":                  {func(problems *zos.DataSet) { connection(problems, "QMBK").Available = "STOPPED" }, "AVAIL(STOPPED)"},
+		"failed on another member": {func(problems *zos.DataSet) { connection(problems, "QMA2").Status = "OPENFAIL" }, ""},
+		"suspended":                {func(problems *zos.DataSet) { problems.Access = "SUSPENDED" }, "ACCESS(SUSPENDED)"},
+		"being recovered":          {func(problems *zos.DataSet) { problems.Status = zos.InRecover }, "STATUS(INRECOVER)"},
+	} {
+		g := newGroup()
+		problems, _ := g.DataSet("APP1", "QMA1")
+		test.change(problems)
+		if got := plannerFor(t, &g, nil).evaluateMember("QMBK").unreadable["APP1"]; (got == "") != (test.why == "") || !strings.Contains(got, test.why) {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+func connection(problems *zos.DataSet, viewer string) *zos.DataSetConnection {
+	for i := range problems.Connections {
+		if problems.Connections[i].Viewer == viewer {
+			return &problems.Connections[i]
+		}
+	}
+	return nil
+}
+
+// Images are planned up to image_bytes and the free active log space. One that exceeds
+// the free space is blocked; the first that fits is always planned.
+func TestBudget(t *testing.T) {
+	sized := func(mb ...int64) func(*zos.Group) {
+		return func(g *zos.Group) {
+			for i := range g.Structures {
+				setBackupAge(g, i, time.Duration(60-i)*time.Minute)
+				g.Structures[i].Backup.SizeMB, g.Structures[i].SizeUsed = zos.Of(mb[i]-1), zos.Of(50)
+			}
+		}
+	}
+	freeMB := func(g *zos.Group) int64 {
+		m, _ := g.Member("QMBK")
+		return activeLogSpace(m).free >> 20
+	}
+	g := newGroup()
+	free := freeMB(&g)
+	tests := map[string]struct {
+		allowed int64
+		change  func(*zos.Group)
+		want    string
+	}{
+		"all fit":                       {0, sized(1, 2, 3), "APP1 back up, APP2 back up, CSQSYSAPPL back up"},
+		"image_bytes":                   {5 << 20, sized(3, 3, 2), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
+		"the first exceeds image_bytes": {2 << 20, sized(3, 1, 1), "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
+		"active log space":              {0, sized(free-1, 2, 1), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
+		"larger than the active logs":   {0, sized(free+1, 2, 1), "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
+		"size unknown": {0, func(g *zos.Group) {
+			sized(1, 1, 1)(g)
+			g.Structures[0].Backup.SizeMB = zos.Number{}
+			g.Structures[0].SizeMaxKB = zos.Number{}
+		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
+		"estimated from usage": {0, func(g *zos.Group) {
+			sized(1, 1, 1)(g)
+			g.Structures[0].Backup.SizeMB = zos.Number{}
+			g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.Of(1<<30), zos.Of(1)
+		}, "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
+	}
+	g = newGroup()
+	sized(free+1, 2, 1)(&g)
+	if got := formatSchedule(plannerFor(t, &g, withBackupMember(map[string]any{"exceed_active_logs": true})).buildSchedule()); got != "APP1 back up, APP2 wait, CSQSYSAPPL wait" {
+		t.Errorf("with exceed_active_logs: %s", got)
+	}
+	for name, test := range tests {
+		g := newGroup()
+		test.change(&g)
+		if got := formatSchedule(plannerFor(t, &g, withBackupMember(map[string]any{"image_bytes": test.allowed})).buildSchedule()); got != test.want {
+			t.Errorf("%s (%d MB free)\n got %s\nwant %s", name, free, got, test.want)
+		}
+	}
+}
+
+// The estimate is the last backup's size or, without a backup, the used space plus 10%.
+func TestEstimateImage(t *testing.T) {
+	s := zos.Structure{Name: "A", SizeMaxKB: zos.Of(1000), SizeUsed: zos.Of(50), Defined: zos.Definition{DSBlock: zos.Of(1 << 18)}}
+	g := zos.Group{DataSets: []zos.DataSet{{Structure: "A", Usage: zos.SpaceUsage{Used: zos.Of(4)}}, {Structure: "B", Usage: zos.SpaceUsage{Used: zos.Of(400)}}}}
+	const used = 1000<<10/100*50 + 4<<18
+	if got := estimateImage(&g, s); got.bytes != used+used/10 || !got.known {
+		t.Errorf("%+v", got)
+	}
+	end, _ := bsds.ParseRBA("00000089C1E1")
+	start, _ := bsds.ParseRBA("000000529193")
+	s.Backup = zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", Start: start, End: end, SizeMB: zos.Of(3)} // the published sample
+	if got := estimateImage(&g, s); got.bytes != 4<<20 || got.bytes < int64(end.Value()-start.Value()) {
+		t.Errorf("%+v", got)
+	}
+	s = zos.Structure{Name: "A", SizeMaxKB: zos.Of(1000)}
+	if got := estimateImage(&g, s); got.bytes < 1000<<10 {
+		t.Errorf("with unknown usage: %+v", got)
+	}
+	if got := estimateImage(&g, zos.Structure{}); got.known {
+		t.Errorf("%+v", got)
+	}
+}
+
+// Logs are archived after all backups, and only if every structure is backed up.
+func TestRecoverySet(t *testing.T) {
+	settings := withBackupMember(map[string]any{"recovery_set": true})
+	plan := planText(t, exampleText(t), settings)
+	want := formatCommands(planText(t, exampleText(t), withBackupMember(nil)))
+	for _, name := range []string{"QMA1", "QMA2", "QMBK"} {
+		want += fmt.Sprintf("; %s: ARCHIVE LOG CMDSCOPE(%s) after backup-1 backup-2", name, name)
+	}
+	if got := formatCommands(plan); got != want {
+		t.Errorf("\n got %s\nwant %s", got, want)
+	}
+	if !strings.Contains(findingText(plan, "copy-backup-table"), "CSQ.ADMIN_B_STRBACKUP") {
+		t.Error(plantest.Codes(plan))
+	}
+	summary := "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
+	plan = planText(t, exampleText(t, summary, strings.Replace(summary, "ACTIVE", "INBACKUP", 1)), settings)
+	if strings.Contains(formatCommands(plan), "ARCHIVE LOG") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "not every structure") {
+		t.Errorf("%s; %s", formatCommands(plan), plantest.Codes(plan))
+	}
+	plan = planText(t, exampleText(t, "QMA2   2 !QMA2    ACTIVE", "QMA2   2 !QMA2    INACTIVE"), settings)
+	if strings.Contains(formatCommands(plan), "CMDSCOPE(QMA2)") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "QMA2 is INACTIVE") {
+		t.Errorf("%s; %s", formatCommands(plan), plantest.Codes(plan))
+	}
+}

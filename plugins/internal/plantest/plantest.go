@@ -1,0 +1,154 @@
+// Package plantest provides helpers for testing the plans of the built-in plugins.
+package plantest
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Host is a [plugins.Host] that forwards queries and discards progress and logs.
+type Host struct{ mq.Asker }
+
+// NewHost returns a Host that forwards queries to querier.
+func NewHost(querier mq.Asker) Host { return Host{querier} }
+
+// Progress implements [plugins.Host].
+func (Host) Progress(int64, int64, string) {}
+
+// Log implements [plugins.Host].
+func (Host) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
+
+// SilentHost returns a Host that answers no query.
+func SilentHost() Host { return Host{silentQuerier{}} }
+
+type silentQuerier struct{}
+
+func (silentQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if err := ctx.Err(); err != nil {
+		return mq.Answer{}, err
+	}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
+}
+
+// Bundled holds the retention rules and stores of the three bundled policies for
+// Multiplatforms: conservative, fast-startup and aggressive.
+var Bundled = [3]plugins.Request{
+	{Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved, MaxDeletes: 500, MaxPercent: 90}},
+	{Promise: recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
+	{Promise: recovery.Promise{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
+}
+
+// Parse parses a transcript that has no includes.
+func Parse(tb testing.TB, text string) *transcript.Transcript {
+	tb.Helper()
+	script, err := transcript.Parse("text.mqt", strings.NewReader(text), nil)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return script
+}
+
+// Findings returns all findings of a plan, those of its decision first.
+func Findings(plan plugins.Plan) []finding.Finding {
+	return slices.Concat(plan.Decision.Findings, plan.Findings)
+}
+
+// Codes returns the codes of a plan's findings, separated by spaces.
+func Codes(plan plugins.Plan) string {
+	var codes []string
+	for _, f := range Findings(plan) {
+		codes = append(codes, string(f.Code))
+	}
+	return strings.Join(codes, " ")
+}
+
+// Text returns the text of the first finding with a code, or "" if there is none.
+func Text(plan plugins.Plan, code finding.Code) string {
+	for _, f := range Findings(plan) {
+		if f.Code == code {
+			return f.Text
+		}
+	}
+	return ""
+}
+
+// Severity returns the highest severity of the findings with a code, or "" if there
+// are none.
+func Severity(plan plugins.Plan, code finding.Code) string {
+	severity, ok := finding.Worst(slices.DeleteFunc(Findings(plan), func(f finding.Finding) bool { return f.Code != code }))
+	if !ok {
+		return ""
+	}
+	return severity.String()
+}
+
+// ShortName returns the last three digits of a receiver's or extent's name.
+func ShortName(name string) string {
+	name = strings.TrimSuffix(name, ".LOG")
+	return name[len(name)-3:]
+}
+
+// Verdicts summarises the first queue manager's verdicts as ranges of short names:
+// "995-997 delete, 998-003 keep".
+func Verdicts(plan plugins.Plan) string { return formatVerdicts(plan, ShortName) }
+
+// VerdictsByName is like [Verdicts] but uses full names.
+func VerdictsByName(plan plugins.Plan) string {
+	return formatVerdicts(plan, func(name string) string { return name })
+}
+
+func formatVerdicts(plan plugins.Plan, format func(name string) string) string {
+	var ranges []string
+	manager := plan.Decision.Managers[0]
+	for i := 0; i < len(manager.Verdicts); {
+		j := i
+		for j+1 < len(manager.Verdicts) && manager.Verdicts[j+1].Kind == manager.Verdicts[i].Kind {
+			j++
+		}
+		name := format(manager.Inventory.Segments[i].ID.Name)
+		if j > i {
+			name += "-" + format(manager.Inventory.Segments[j].ID.Name)
+		}
+		ranges = append(ranges, name+" "+manager.Verdicts[i].Kind.String())
+		i = j + 1
+	}
+	return strings.Join(ranges, ", ")
+}
+
+// Actions lists a plan's actions in order: "archive-1 104; delete-2 104 after archive-1".
+func Actions(plan plugins.Plan) string {
+	var list []string
+	for _, a := range plan.Actions {
+		text := a.ID
+		if a.Segment.Name != "" {
+			text += " " + ShortName(a.Segment.Name)
+		}
+		if len(a.After) > 0 {
+			text += " after " + strings.Join(a.After, " ")
+		}
+		list = append(list, text)
+	}
+	return strings.Join(list, "; ")
+}
+
+// ArchiveLogs lists the z/OS archive logs of member QMA1 that have an action, as
+// copy:number: "2:1 2:2".
+func ArchiveLogs(plan plugins.Plan) string {
+	var list []string
+	for _, a := range plan.Actions {
+		if a.QueueManager == "QMA1" {
+			_, name, _ := strings.Cut(a.Segment.Name, ".ARC")
+			list = append(list, name[:1]+":"+strings.TrimLeft(name[len(name)-7:], "0"))
+		}
+	}
+	return strings.Join(list, " ")
+}

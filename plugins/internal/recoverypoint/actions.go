@@ -1,0 +1,57 @@
+package recoverypoint
+
+import (
+	"fmt"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// ActionBuilder builds a numbered list of actions on log segments.
+type ActionBuilder struct {
+	Store   string                          // destination of archive actions
+	Object  func(recovery.SegmentID) string // full name of a segment, which the agent checks
+	Actions []plugins.Action
+}
+
+// Add appends an action that waits for the actions in after, and returns its ID.
+func (b *ActionBuilder) Add(kind plugins.Kind, segment recovery.Segment, reason string, after ...string) string {
+	action := plugins.Action{
+		ID:           fmt.Sprintf("%s-%d", kind, len(b.Actions)+1),
+		QueueManager: segment.ID.QueueManager,
+		Kind:         kind,
+		Object:       b.Object(segment.ID),
+		Segment:      segment.ID,
+		Fingerprint:  segment.Fingerprint,
+		After:        after,
+		Reason:       reason,
+	}
+	if kind == plugins.KindArchive {
+		action.Store = b.Store
+	}
+	b.Actions = append(b.Actions, action)
+	return action.ID
+}
+
+// Deletes returns the actions that delete the eligible segments, oldest first. Each
+// delete waits for the segment's archive action, if any, and for the previous delete,
+// so that a failure never leaves a gap in the log. Archive actions wait for nothing
+// and can run in parallel.
+func (b ActionBuilder) Deletes(manager recovery.ManagerDecision) []plugins.Action {
+	previous := ""
+	for i, verdict := range manager.Verdicts {
+		if !verdict.Kind.Goes() {
+			continue
+		}
+		segment := manager.Inventory.Segments[i]
+		var after []string
+		if verdict.Kind == recovery.ArchiveDelete {
+			after = append(after, b.Add(plugins.KindArchive, segment, verdict.Why))
+		}
+		if previous != "" {
+			after = append(after, previous)
+		}
+		previous = b.Add(plugins.KindDelete, segment, verdict.Why, after...)
+	}
+	return b.Actions
+}

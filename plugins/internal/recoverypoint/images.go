@@ -1,0 +1,117 @@
+package recoverypoint
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// ImagePlanner decides whether to record media images of all objects. Its fields
+// supply the platform-specific parts.
+type ImagePlanner struct {
+	Terms
+	// Blockers lists warnings that rule out images. Critical findings always do.
+	Blockers []finding.Code
+	// Unsupported, if set, explains why images do not apply to this log.
+	Unsupported string
+	// NewSegments counts the segments started since a run first saw the media recovery
+	// point in its current position. Images of deep queues fill several segments and
+	// the recovery point is at their start, so those must not trigger new images.
+	NewSegments func(media recovery.Need) int
+	// Space returns the space of the storage that holds the log.
+	Space func() (observe.PoolSpace, error)
+	// Actions returns the commands that record the images.
+	Actions func(reason string) ([]plugins.Action, error)
+}
+
+// ImagePlan is the part of a plan that concerns media images.
+type ImagePlan struct {
+	Actions  []plugins.Action
+	Findings []finding.Finding
+}
+
+// Plan returns the commands that record media images, or a finding that explains why
+// there are none. Images are planned only in the first round of a run, even if they
+// failed: repeating them would fill the disk.
+func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, request plugins.Request, host plugins.Host) ImagePlan {
+	if !request.Config.Bool("record_images") || request.Round > 1 {
+		return ImagePlan{}
+	}
+	skip := func(code finding.Code, format string, args ...any) ImagePlan {
+		return ImagePlan{Findings: []finding.Finding{
+			finding.New(code, "%s: media images skipped: %s", request.Target.Name, fmt.Sprintf(format, args...)),
+		}}
+	}
+	manager := decision.Managers[0]
+	if reason := p.skipReason(ctx, decision, request, host); reason != "" {
+		return skip(finding.NoImages, "%s", reason)
+	}
+	size, err := EstimateImageSize(ctx, host, request.Target, manager.Inventory, p.Segment)
+	if err != nil {
+		return skip(finding.ImageSizeUnknown, "cannot estimate their size: %v", err)
+	}
+	pool, err := p.Space()
+	if err != nil {
+		return skip(finding.ImageSizeUnknown, "they would write %s; free space is unknown: %v", size, err)
+	}
+	space := newImageSpace(pool, request.Config.Int("images_leave_free"))
+	if !space.fits(size) {
+		return skip(finding.ImageWouldNotFit, "they would write %s; %s", size, space)
+	}
+	media, behind, _ := Oldest(manager.Inventory, recovery.Media)
+	actions, err := p.Actions(fmt.Sprintf("advances the media recovery point, which is %s behind %s (%s); writes %s; %s",
+		humanize.Count(behind, p.Segment), p.Current, media.Name, size, space))
+	if err != nil {
+		return skip(finding.NoImages, "%v", err)
+	}
+	return ImagePlan{actions, []finding.Finding{p.freedByImages(manager, request)}}
+}
+
+// skipReason returns why images would be harmful or useless, or "" if they may help.
+func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision, request plugins.Request, host plugins.Host) string {
+	inventory := decision.Managers[0].Inventory
+	for _, f := range slices.Concat(inventory.Open, decision.Findings) {
+		if f.Severity == finding.Critical || slices.Contains(p.Blockers, f.Code) {
+			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Text)
+		}
+	}
+	if p.Unsupported != "" {
+		return p.Unsupported
+	}
+	media, behind, known := Oldest(inventory, recovery.Media)
+	if !known {
+		return "the media recovery point is unknown"
+	}
+	since := min(behind, p.NewSegments(media))
+	if threshold := request.Config.Int("images_when_behind"); int64(since) < threshold {
+		return fmt.Sprintf("the media recovery point is %s behind %s, %d of them new since it last moved; images_when_behind is %d",
+			humanize.Count(behind, p.Segment), p.Current, since, threshold)
+	}
+
+	// Images free nothing if something else needs the log from as far back. Holds and
+	// replays do not move, and the restart recovery point moves with the images'
+	// checkpoint only as far as the oldest unit of work.
+	for _, need := range inventory.Needs {
+		switch {
+		case need.From > media.From:
+		case need.Kind == recovery.Hold || need.Kind == recovery.Replay:
+			return need.Source + " is at least as old as the media recovery point"
+		case need.Kind != recovery.Restart && need.Kind != recovery.UnitOfWork:
+		case need.From < media.From:
+			return fmt.Sprintf("the %s is older than the media recovery point (%s, %s), and images cannot move it past a unit of work", p.RestartPoint, need.Name, need.Source)
+		default:
+			for _, pin := range observe.ReadPins(ctx, host, request.Target) {
+				if pin.Kind == recovery.Restart && pin.Segment == need.Name {
+					return fmt.Sprintf("the %s is as old as the media recovery point and is held by %s", p.RestartPoint, pin.What)
+				}
+			}
+		}
+	}
+	return ""
+}

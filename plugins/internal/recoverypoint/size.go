@@ -1,0 +1,154 @@
+package recoverypoint
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// IBM does not document how much media images write in addition to message bodies. These
+// estimates are deliberately high.
+const (
+	perMessage    = 1 << 10 // message descriptor, transmission header
+	perQueue      = 8 << 10 // the definition and the log records around the image
+	perFile       = 1 << 20 // messages still in memory
+	fixedOverhead = 1 << 20 // channels, processes, the object catalogue, the checkpoint
+	marginDivisor = 4       // adds 25% for journal entry headers and concurrent puts
+	maxSize       = 1 << 60 // larger than any disk; arithmetic saturates here
+	unknownSize   = int64(-1)
+)
+
+// ImageSize estimates how much recording media images of all objects writes to the log.
+type ImageSize struct {
+	Bytes  int64               // upper bound
+	queues []observe.QueueLoad // non-empty queues, deepest first
+}
+
+// EstimateImageSize computes an upper bound for the size of the images. No query returns
+// the total size of the messages, so it takes the smaller of two bounds:
+//
+//   - the sum, over all queues, of the smaller of the queue file size and depth times
+//     MAXMSGL;
+//   - the size of the log since the media recovery point, which contains every message
+//     uncompressed, because media recovery restores them from it.
+//
+// noun is the platform's term for a segment: "receiver" or "extent".
+func EstimateImageSize(ctx context.Context, querier mq.Asker, target mq.Target, inventory recovery.Inventory, noun string) (ImageSize, error) {
+	loads, err := observe.ReadQueueLoads(ctx, querier, target)
+	if err != nil {
+		return ImageSize{}, err
+	}
+	bytes := minKnown(queueBound(loads), logBound(inventory))
+	if bytes == unknownSize {
+		return ImageSize{}, fmt.Errorf("neither queue file sizes (CURFSIZE) nor maximum message lengths (MAXMSGL) are "+
+			"available, and some %ss since the media recovery point are missing or have no size", noun)
+	}
+	bytes = sum(bytes, fixedOverhead, product(int64(len(loads)), perQueue))
+	size := ImageSize{Bytes: sum(bytes, bytes/marginDivisor)}
+	for _, q := range loads {
+		if q.Depth > 0 {
+			size.queues = append(size.queues, q)
+		}
+	}
+	slices.SortStableFunc(size.queues, func(a, b observe.QueueLoad) int { return cmp.Compare(b.Depth, a.Depth) })
+	return size, nil
+}
+
+// queueBound returns an upper bound for the bytes on all queues, or unknownSize if a
+// non-empty queue has no size information.
+func queueBound(loads []observe.QueueLoad) int64 {
+	total := int64(0)
+	for _, q := range loads {
+		if q.Depth == 0 {
+			continue
+		}
+		bound := unknownSize
+		if q.File >= 0 {
+			bound = sum(q.File, perFile)
+		}
+		if q.Longest >= 0 {
+			bound = minKnown(bound, product(q.Depth, sum(q.Longest, perMessage)))
+		}
+		if bound == unknownSize {
+			return unknownSize
+		}
+		total = sum(total, bound)
+	}
+	return total
+}
+
+// logBound returns the size of the log since the media recovery point, or unknownSize if
+// one of its segments is missing, incomplete or has no size.
+func logBound(inventory recovery.Inventory) int64 {
+	media, _, known := Oldest(inventory, recovery.Media)
+	if !known {
+		return unknownSize
+	}
+	total := int64(0)
+	for _, s := range inventory.Segments {
+		if s.From < media.From || !hasRecords(s) {
+			continue
+		}
+		if !s.State.Readable() || s.Bytes <= 0 {
+			return unknownSize
+		}
+		total = sum(total, s.Bytes)
+	}
+	return total
+}
+
+// minKnown returns the smaller of two bounds, ignoring one that is unknownSize.
+func minKnown(a, b int64) int64 {
+	switch {
+	case a == unknownSize:
+		return b
+	case b == unknownSize:
+		return a
+	}
+	return min(a, b)
+}
+
+// sum and product saturate at maxSize, so that values reported by a target cannot cause
+// an overflow.
+func sum(parts ...int64) int64 {
+	total := int64(0)
+	for _, part := range parts {
+		total = min(total+min(part, maxSize), maxSize)
+	}
+	return total
+}
+
+func product(count, bytes int64) int64 {
+	if count == 0 || bytes == 0 {
+		return 0
+	}
+	if bytes > maxSize/count {
+		return maxSize
+	}
+	return count * bytes
+}
+
+// String returns, for example, "up to 35.1 MiB uncompressed (estimate); 2 queues hold
+// messages: ORDERS.PARKED (depth 418290), ORDERS.IN (depth 3)".
+func (s ImageSize) String() string {
+	text := fmt.Sprintf("up to %s uncompressed (estimate); ", BytesRoundedUp(s.Bytes))
+	switch len(s.queues) {
+	case 0:
+		return text + "no queue holds messages"
+	case 1:
+		text += "1 queue holds messages: "
+	default:
+		text += fmt.Sprintf("%d queues hold messages: ", len(s.queues))
+	}
+	var names []string
+	for _, q := range s.queues[:min(len(s.queues), maxListed)] {
+		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
+	}
+	return text + strings.Join(append(names, countItem(len(s.queues)-len(names), "more queue", "")...), ", ")
+}

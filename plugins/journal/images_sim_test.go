@@ -1,0 +1,222 @@
+package journal
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
+	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// fixture is a simulated IBM i system with the queue manager ORDERS.
+type fixture struct {
+	*testing.T
+	ctx     context.Context
+	sim     *sim.Estate
+	rule    recovery.Promise
+	history string // observations of earlier runs, as HISTORY rows
+}
+
+// newFixture creates a fixture. A capacity of 0 means unlimited storage.
+func newFixture(t *testing.T, capacity int64) *fixture {
+	t.Helper()
+	fx := &fixture{T: t, ctx: t.Context(), rule: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
+	estate, err := sim.Create(t.Context(), filepath.Join(t.TempDir(), "estate"), sim.Settings{
+		Zone: "Europe/Berlin", Start: time.Date(2026, 6, 1, 5, 0, 0, 0, time.UTC), NoSync: true,
+	})
+	fx.must(err)
+	t.Cleanup(func() {
+		if err := estate.Close(context.Background()); err != nil {
+			t.Error(err)
+		}
+	})
+	fx.sim = estate
+	fx.must(estate.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256}, Settings: os400.Settings{Capacity: capacity}}))
+	return fx
+}
+
+func (fx *fixture) must(err error) {
+	fx.Helper()
+	if err != nil {
+		fx.Fatal(err)
+	}
+}
+
+// Query answers from the simulator, and HISTORY queries from fx.history.
+func (fx *fixture) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language == mq.History && fx.history != "" {
+		return mq.Answer{Body: []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n" + fx.history), At: fx.sim.Now()}, nil
+	}
+	if q.Language.OfHost() {
+		return mq.Answer{At: fx.sim.Now()}, nil
+	}
+	return fx.sim.Ask(ctx, q)
+}
+
+func (fx *fixture) runWorkload(days int, seed uint64) {
+	fx.Helper()
+	p, err := workload.Named("deep")
+	fx.must(err)
+	p.Messages.Persistent, p.Messages.NonPersistent = 2000, 100
+	p.Queues[0].Keep = 1000
+	fx.must(fx.sim.SetWorkload("ORDERS", p, seed))
+	_, err = fx.sim.Advance(fx.ctx, time.Duration(days)*24*time.Hour, nil)
+	fx.must(err)
+	fx.must(fx.sim.StopWorkload("ORDERS"))
+}
+
+func (fx *fixture) plan(round int) plugins.Plan {
+	fx.Helper()
+	config, err := schema.New(configSchema(), map[string]any{"record_images": true})
+	fx.must(err)
+	plan, err := Plugin{}.Plan(fx.ctx, plugins.Request{Round: round, Target: fx.sim.Targets()[0], Promise: fx.rule, Config: config}, plantest.NewHost(fx))
+	fx.must(err)
+	return plan
+}
+
+func (fx *fixture) runCL(text string) {
+	fx.Helper()
+	if _, err := fx.sim.CL(fx.ctx, "ORDERS", fx.sim.Job(), text); err != nil {
+		fx.Fatalf("%s: %v", text, err)
+	}
+}
+
+func (fx *fixture) confirm(action plugins.Action, want plugins.State) {
+	fx.Helper()
+	result, err := Plugin{}.Confirm(fx.ctx, action, plantest.NewHost(fx))
+	fx.must(err)
+	if result.State != want {
+		fx.Fatalf("%s is %+v, want %s", action.Command.Text, result, want)
+	}
+}
+
+func (fx *fixture) runDeletes(plan plugins.Plan) {
+	for _, a := range plan.Actions {
+		if a.Kind == plugins.KindDelete {
+			fx.runCL(fmt.Sprintf("DLTJRNRCV JRNRCV(%s) DLTOPT(*IGNINQMSG)", a.Segment))
+		}
+	}
+}
+
+func (fx *fixture) journalBytes() int64 { return fx.sim.Status().Managers[0].Bytes }
+
+// Images must advance the media recovery point and stay within both estimates: bytes
+// written and receivers freed. The remaining journal must suffice for a restart.
+func TestImagesOnSimulator(t *testing.T) {
+	for seed := range testrun.Pick[uint64](2, 60) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			fx := newFixture(t, int64(seed%2)*4<<30)
+			fx.runWorkload(1+int(seed%2), seed)
+			fx.rule.KeepNewest = int(seed % 4)
+			fx.runBothRounds()
+			fx.runWorkload(1, seed+1)
+			fx.runBothRounds()
+		})
+	}
+}
+
+// runBothRounds plans, executes and checks both rounds of a run that records images.
+func (fx *fixture) runBothRounds() {
+	first := fx.plan(1)
+	manager := first.Decision.Managers[0]
+	if !first.Again {
+		fx.Fatalf("no images: %v", imageFindings(first))
+	}
+	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
+	bound, now := recoverypoint.Deletable(recoverypoint.DecideAfterImages(manager.Inventory, fx.rule)), recoverypoint.Deletable(manager)
+	fx.recordImages(first)
+	fx.runDeletes(first)
+	second := fx.plan(2)
+	later := recoverypoint.Deletable(second.Decision.Managers[0])
+	for _, s := range manager.Inventory.Segments {
+		if (now[s.ID] || later[s.ID]) && !bound[s.ID] {
+			fx.Errorf("%s is deleted but is not in the estimate", s.ID)
+		}
+	}
+	if len(later) == 0 || second.Again {
+		fx.Errorf("the images freed %d receivers, again %v: %v", len(later), second.Again, second.Findings)
+	}
+	fx.runDeletes(second)
+	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
+	_, err := fx.sim.Fault(fx.ctx, "ORDERS", "crash")
+	fx.must(err)
+	fx.runCL("STRMQM MQMNAME(ORDERS)")
+	for _, a := range first.Actions[:2] {
+		fx.confirm(a, plugins.Done) // works even if the baseline receiver has been deleted
+	}
+	if third := fx.plan(1); third.Again {
+		fx.Errorf("images were planned again immediately: %v", third.Actions[1].Reason)
+	}
+}
+
+// recordImages runs the plan's two commands and checks Confirm before and after each.
+func (fx *fixture) recordImages(plan plugins.Plan) {
+	size, err := recoverypoint.EstimateImageSize(fx.ctx, fx, fx.sim.Targets()[0], plan.Decision.Managers[0].Inventory, "receiver")
+	fx.must(err)
+	attach, record := plan.Actions[0], plan.Actions[1]
+	fx.confirm(attach, plugins.Pending)
+	fx.runCL(attach.Command.Text)
+	fx.confirm(attach, plugins.Done)
+	fx.confirm(record, plugins.Pending)
+	before := fx.journalBytes()
+	fx.runCL(record.Command.Text)
+	if written := fx.journalBytes() - before; written > size.Bytes {
+		fx.Fatalf("the images wrote %d bytes, estimate was %s", written, size)
+	}
+	fx.confirm(record, plugins.Done)
+}
+
+func TestImagesFailWhenQueueManagerEnds(t *testing.T) {
+	fx := newFixture(t, 0)
+	fx.runWorkload(1, 7)
+	planned := fx.plan(1)
+	if !planned.Again {
+		t.Fatalf("no images: %v", imageFindings(planned))
+	}
+	fx.runCL(planned.Actions[0].Command.Text)
+	fx.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)")
+	fx.confirm(planned.Actions[0], plugins.Done)
+	fx.confirm(planned.Actions[1], plugins.Failed)
+}
+
+func TestNoImagesWhenPoolIsFull(t *testing.T) {
+	fx := newFixture(t, 7<<20)
+	fx.runWorkload(1, 7)
+	fx.expectNoImages(finding.ImageWouldNotFit, "media images skipped: they would write up to ")
+}
+
+// Images free nothing while a unit of work holds the startup recovery point.
+func TestNoImagesDuringLongUnitOfWork(t *testing.T) {
+	fx := newFixture(t, 0)
+	fx.runCL("CRTMQMQ QNAME(PARKED) QTYPE(*LCL) MQMNAME(ORDERS)")
+	_, err := fx.sim.Fault(fx.ctx, "ORDERS", "open-unit", "PARKED")
+	fx.must(err)
+	fx.runWorkload(1, 7)
+	fx.expectNoImages(finding.NoImages, "the startup recovery point is ")
+}
+
+// expectNoImages checks that the plan has no commands and one finding that explains why.
+func (fx *fixture) expectNoImages(code finding.Code, text string) {
+	fx.Helper()
+	plan := fx.plan(1)
+	found := imageFindings(plan)
+	if plan.Again || len(found) != 1 || found[0].Code != code || !strings.Contains(found[0].Text, text) ||
+		slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
+		fx.Errorf("%v, want %s: %s", found, code, text)
+	}
+}

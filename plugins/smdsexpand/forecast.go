@@ -1,0 +1,99 @@
+package smdsexpand
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/core/forecast"
+	"github.com/mqhk/mqhk/core/observe/zos"
+)
+
+// maxForecasts limits the forecasts per plan to the data sets with the highest peak
+// usage. A group can have two thousand, most of them nearly empty.
+const maxForecasts = 100
+
+// outlook is a usage forecast, or the reason why there is none.
+type outlook struct {
+	hasForecast  bool
+	forecast     forecast.Forecast
+	reason       string // why there is no forecast
+	lacksHistory bool
+}
+
+// forecastPoints returns the samples followed by the current value.
+func forecastPoints(samples []sample, current zos.Number, now time.Time) []forecast.Point {
+	points := make([]forecast.Point, 0, len(samples)+1)
+	for _, sample := range samples {
+		points = append(points, forecast.Point{At: sample.at, Value: float64(sample.value)})
+	}
+	if current.Known && !now.IsZero() {
+		points = append(points, forecast.Point{At: now, Value: float64(current.Value)})
+	}
+	return points
+}
+
+// forecastDataSet forecasts the used blocks. There is no ceiling, since the data set can
+// expand.
+func (s series) forecastDataSet(d zos.DataSet, now time.Time, horizon time.Duration) outlook {
+	samples := s.of(zos.UsedBlocks, d)
+	if len(samples) == 0 {
+		return outlook{reason: "too little history: no samples from earlier runs", lacksHistory: true}
+	}
+	return newOutlook(forecastPoints(samples, d.Usage.Used, now), horizon, forecast.Options{})
+}
+
+// forecastStructure forecasts a structure's usage in percent.
+func (s series) forecastStructure(structure zos.Structure, now time.Time, horizon time.Duration) outlook {
+	samples := s[seriesKey{zos.StructureUsed, structure.Name, ""}]
+	if len(samples) == 0 {
+		return outlook{reason: "no samples from earlier runs"}
+	}
+	return newOutlook(forecastPoints(samples, structure.SizeUsed, now), horizon, forecast.Options{Ceiling: 100})
+}
+
+func newOutlook(history []forecast.Point, horizon time.Duration, options forecast.Options) outlook {
+	result, err := forecast.Make(history, forecastSteps(horizon), options)
+	if tooLittle := new(forecast.TooLittleError); errors.As(err, &tooLittle) {
+		return outlook{reason: err.Error(), lacksHistory: true}
+	}
+	if err != nil {
+		return outlook{reason: err.Error()}
+	}
+	return outlook{hasForecast: true, forecast: result}
+}
+
+// forecastSteps returns the lead times to forecast. There are few because each is
+// expensive.
+func forecastSteps(horizon time.Duration) []time.Duration {
+	var list []time.Duration
+	for _, lead := range []time.Duration{6 * time.Hour, day, 2 * day} {
+		if lead < horizon {
+			list = append(list, lead)
+		}
+	}
+	return append(list, horizon)
+}
+
+// upperBound returns the highest value of the prediction intervals, or 0 if there is no
+// forecast.
+func (o outlook) upperBound() int64 {
+	high := 0.0
+	for _, step := range o.forecast.Steps {
+		high = max(high, step.High)
+	}
+	return int64(high)
+}
+
+// String describes the last forecast step.
+func (o outlook) String() string {
+	if !o.hasForecast {
+		return o.reason
+	}
+	last := o.forecast.Steps[len(o.forecast.Steps)-1]
+	text := fmt.Sprintf("%.0f to %.0f blocks at %s (%s; 80%% prediction interval", last.Low, last.High, last.At.Format(time.RFC3339), o.forecast.Method)
+	if last.Tried == 0 {
+		text += "; the history is too short to validate a forecast this far ahead"
+	}
+	return text + ")"
+}

@@ -1,0 +1,151 @@
+package smdsexpand
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+var now = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+
+// hourlySamples returns hourly used-block samples for a data set of APPSTR1, ending now.
+func hourlySamples(owner string, hours int, value func(hour int) int64) []zos.Sample {
+	all := make([]zos.Sample, 0, hours)
+	for h := range hours {
+		all = append(all, zos.Sample{At: now.Add(time.Duration(h-hours+1) * time.Hour), Kind: zos.UsedBlocks, Structure: "APPSTR1", Owner: owner, Value: zos.Of(value(h))})
+	}
+	return all
+}
+
+// The prediction interval covers steady growth. One day of history gives no forecast.
+func TestOutlook(t *testing.T) {
+	g := &zos.Group{History: hourlySamples("QMA1", 10*24, func(h int) int64 { return 1000 + int64(h)*10 })}
+	g.History = append(g.History, hourlySamples("QMA2", 24, func(int) int64 { return 5 })...)
+	history := seriesOf(slices.Values(g.History))
+	grows := zos.DataSet{Structure: "APPSTR1", Owner: "QMA1", Usage: zos.SpaceUsage{Known: true, Used: zos.Of(3390)}}
+	got := history.forecastDataSet(grows, now, 2*day)
+	last := got.forecast.Steps[len(got.forecast.Steps)-1]
+	if truth := 3390.0 + 48*10; !got.hasForecast || truth < last.Low || truth > last.High || !last.At.Equal(now.Add(2*day)) {
+		t.Errorf("%s", got)
+	}
+	if !strings.Contains(got.String(), got.forecast.Method) || !strings.Contains(got.String(), " to ") {
+		t.Errorf("no interval or no method: %s", got)
+	}
+	if short := history.forecastDataSet(zos.DataSet{Structure: "APPSTR1", Owner: "QMA2"}, now, day); short.hasForecast || !short.lacksHistory || !strings.Contains(short.String(), "too little history") {
+		t.Errorf("%s", short)
+	}
+	if few := history.forecastDataSet(zos.DataSet{Structure: "OTHER", Owner: "QMA1"}, now, day); few.hasForecast || few.upperBound() != 0 {
+		t.Errorf("%s", few)
+	}
+}
+
+func TestForecastSteps(t *testing.T) {
+	for horizon, want := range map[time.Duration]string{
+		6 * time.Hour: "[6h0m0s]", day: "[6h0m0s 24h0m0s]", 7 * day: "[6h0m0s 24h0m0s 48h0m0s 168h0m0s]",
+	} {
+		if got := fmt.Sprint(forecastSteps(horizon)); got != want {
+			t.Errorf("%s: %s, want %s", horizon, got, want)
+		}
+	}
+}
+
+// exampleWithHistory replaces the example's history with a series that grows by daily up
+// to current.
+func exampleWithHistory(t *testing.T, kind, owner string, current, daily int64, days int) string {
+	t.Helper()
+	text := exampleText(t)
+	from := strings.Index(text, ">>> HISTORY")
+	to := from + strings.Index(text[from:], ">>> NOTE")
+	var b strings.Builder
+	b.WriteString(">>> HISTORY QSG1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n")
+	for h := days * 24; h > 0; h -= 4 {
+		fmt.Fprintf(&b, "%s,%s,APPSTR1,%s,%d\n", now.Add(-time.Duration(h+2)*time.Hour).Format(time.RFC3339), kind, owner, current-daily*int64(h)/24)
+	}
+	return text[:from] + b.String() + text[to:]
+}
+
+// Forecast growth is a warning if the data set cannot accommodate it, and otherwise
+// informational.
+func TestDemand(t *testing.T) {
+	grows := exampleWithHistory(t, zos.UsedBlocks, "QMA1", 6634, 300, 10)
+	plan := planText(t, grows, nil)
+	ahead := findingTexts(plan, finding.ExpansionAhead)
+	if len(ahead) != 1 || !strings.HasPrefix(ahead[0], "APPSTR1/QMA1: the forecast peaks at ") || !strings.Contains(ahead[0], "which requires ") {
+		t.Errorf("%q", ahead)
+	}
+	if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != "expands" {
+		t.Errorf("%s %s", o.Verdict, o.Reason)
+	}
+	// With a limit of 16 extents, only one five-extent expansion is certain, which is not
+	// enough.
+	plan = planText(t, grows, map[string]any{"extents": int64(16)})
+	if got := findingTexts(plan, finding.RoomShort); len(got) != 1 || !strings.Contains(got[0], "its remaining extents allow 1 expansion (16 in total without extent constraint removal); copy it") {
+		t.Errorf("%q", got)
+	}
+	if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != "runs-out" {
+		t.Errorf("%s %s", o.Verdict, o.Reason)
+	}
+	// Without extended addressability, the finding names the size limit.
+	plan = planText(t, edit(t, exampleText(t), "EXTENDED     EXT-ADDR", "EXTENDED"), map[string]any{"expect": int64(5 << 30)})
+	if got := findingTexts(plan, finding.RoomShort); len(got) != 6 || !strings.Contains(got[0], "its catalog entry does not show EXT-ADDR") {
+		t.Errorf("%q", got)
+	}
+}
+
+// The forecast shows when a filling structure reaches its next offload rule.
+func TestStructureOutlook(t *testing.T) {
+	plan := planText(t, exampleWithHistory(t, zos.StructureUsed, "", 43, 4, 8), nil)
+	got := findingTexts(plan, finding.OffloadRules)
+	if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1: it is 43% full; next rule: OFFLD1SZ(32K) OFFLD1TH(70), 27 percentage points away; the forecast reaches that threshold by 2026-06-0") {
+		t.Errorf("%q", got)
+	}
+}
+
+// Charts show history, forecast and limits. The most severe data sets come first, up to
+// the configured number.
+func TestCharts(t *testing.T) {
+	plan := planText(t, exampleText(t), map[string]any{"pictures": int64(1)})
+	if len(plan.Pictures) != 2 {
+		t.Fatalf("%d pictures", len(plan.Pictures))
+	}
+	p := plan.Pictures[0]
+	if p.Kind != plugins.PictureSeries || !strings.HasPrefix(p.Title, "APPSTR1/QMA1: blocks in use, forecast by ") || p.Unit != "blocks" {
+		t.Errorf("%+v", p)
+	}
+	forecasts := 0
+	for i, v := range p.Values {
+		if i > 0 && v.At.Before(p.Values[i-1].At) {
+			t.Errorf("%s comes after %s", v.At, p.Values[i-1].At)
+		}
+		if v.Forecast {
+			forecasts++
+			if v.Low > v.Value || v.Value > v.High {
+				t.Errorf("%+v", v)
+			}
+		}
+	}
+	if forecasts != 4 || p.Values[len(p.Values)-5].Value != 6634 {
+		t.Errorf("%d forecasts behind %+v", forecasts, p.Values[len(p.Values)-5])
+	}
+	if len(p.Limits) != 2 || p.Limits[0] != (plugins.PictureLimit{Name: "expands", Value: 6561}) || p.Limits[1].Value != 7291 {
+		t.Errorf("%+v", p.Limits)
+	}
+	rows := "2026-05-27T02:00:00+02:00,smds-extents,APPSTR1,QMA1,10\n"
+	plan = planText(t, edit(t, exampleText(t), "AT,KIND,LIBRARY,SEGMENT,POSITION\n", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows), map[string]any{"pictures": int64(1)})
+	if len(plan.Pictures) != 2 || plan.Pictures[1].Unit != "extents" || len(plan.Pictures[1].Values) != 6 || plan.Pictures[1].Limits[0].Value != 123 {
+		t.Errorf("%+v", plan.Pictures[1:])
+	}
+	// 8284 to 9051 blocks in a week means 3 or 4 expansions, of one to five extents each.
+	if week := plan.Pictures[1].Values[5]; !week.Forecast || week.Low != 14 || week.Value != 14 || week.High != 31 {
+		t.Errorf("%+v", week)
+	}
+	if plan = planText(t, exampleText(t), map[string]any{"pictures": int64(0)}); len(plan.Pictures) != 0 {
+		t.Error("got charts with pictures = 0")
+	}
+}

@@ -1,0 +1,92 @@
+package smdsexpand
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+func exampleText(t *testing.T) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "qsg1.mqt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// edit replaces all occurrences of each old text, which must exist.
+func edit(t *testing.T, text string, oldNew ...string) string {
+	t.Helper()
+	for i := 0; i < len(oldNew); i += 2 {
+		if !strings.Contains(text, oldNew[i]) {
+			t.Fatalf("transcript does not contain %q", oldNew[i])
+		}
+		text = strings.ReplaceAll(text, oldNew[i], oldNew[i+1])
+	}
+	return text
+}
+
+// replay returns a querier for the transcript in text, and its first target.
+func replay(tb testing.TB, text string) (mq.Asker, mq.Target) {
+	tb.Helper()
+	script, err := transcript.Parse("qsg1.mqt", strings.NewReader(text), nil)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return script.Player(), script.Targets()[0]
+}
+
+func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan {
+	tb.Helper()
+	querier, target := replay(tb, text)
+	return planTarget(tb, querier, target, settings)
+}
+
+func planTarget(tb testing.TB, querier mq.Asker, target mq.Target, settings map[string]any) plugins.Plan {
+	tb.Helper()
+	plan, err := Plugin{}.Plan(tb.Context(), newRequest(tb, target, settings), plantest.NewHost(querier))
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return plan
+}
+
+func newRequest(tb testing.TB, target mq.Target, settings map[string]any) plugins.Request {
+	tb.Helper()
+	config, err := schema.New(Plugin{}.Describe().Schema, settings)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return plugins.Request{Target: target, Config: config}
+}
+
+// findingTexts returns the texts of the findings with a code, without the group's name.
+func findingTexts(plan plugins.Plan, code finding.Code) []string {
+	var texts []string
+	for _, f := range plan.Findings {
+		if f.Code == code {
+			texts = append(texts, strings.TrimPrefix(f.Text, "QSG1: "))
+		}
+	}
+	return texts
+}
+
+func findObject(tb testing.TB, plan plugins.Plan, kind, name, owner string) plugins.Object {
+	tb.Helper()
+	for _, o := range plan.Objects {
+		if o.Kind == kind && o.Name == name && o.Owner == owner {
+			return o
+		}
+	}
+	tb.Fatalf("no %s %s of %q", kind, name, owner)
+	return plugins.Object{}
+}

@@ -1,0 +1,102 @@
+package smdsexpand
+
+import (
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/observe/zos"
+)
+
+// offloadRules builds three rules from pairs of size in KB and threshold.
+func offloadRules(values ...int64) [3]zos.OffloadRule {
+	var all [3]zos.OffloadRule
+	for i := range all {
+		all[i] = zos.OffloadRule{Size: zos.Of(values[2*i] << 10), Threshold: zos.Of(values[2*i+1])}
+	}
+	return all
+}
+
+// By default, messages of 32 KB are offloaded from 70% usage, 4 KB from 80% and all from
+// 90%. 64 KB or 100% disables a rule; 0 KB at 0% always applies.
+func TestOffloadRules(t *testing.T) {
+	defaults := offloadRules(32, 70, 4, 80, 0, 90)
+	tests := []struct {
+		name         string
+		rules        [3]zos.OffloadRule
+		fill         int64
+		active, next int
+	}{
+		{"below the first", defaults, 69, 0, 1},
+		{"at the first", defaults, 70, 1, 2},
+		{"at the second", defaults, 80, 2, 3},
+		{"at the third", defaults, 90, 3, 0},
+		{"full", defaults, 100, 3, 0},
+		{"all disabled by size", offloadRules(64, 70, 64, 80, 64, 90), 95, 0, 0},
+		{"one disabled by threshold", offloadRules(32, 100, 4, 80, 0, 90), 75, 0, 2},
+		{"always all", offloadRules(0, 0, 4, 80, 0, 90), 0, 1, 0},
+		{"in another order", offloadRules(0, 90, 4, 80, 32, 70), 75, 3, 2},
+		{"a later rule that offloads less", offloadRules(4, 70, 32, 80, 0, 90), 75, 1, 3},
+		{"two at once", offloadRules(32, 70, 4, 70, 64, 100), 50, 0, 2},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			o := offloadOf(zos.Structure{SizeUsed: zos.Of(test.fill), Defined: zos.Definition{Offload: "SMDS", Rules: test.rules}})
+			number := func(r *rule) int {
+				if r == nil {
+					return 0
+				}
+				return r.number
+			}
+			if number(o.active) != test.active || number(o.next) != test.next {
+				t.Errorf("active %d, next %d, want %d, %d", number(o.active), number(o.next), test.active, test.next)
+			}
+		})
+	}
+	if o := offloadOf(zos.Structure{Defined: zos.Definition{Rules: defaults}}); o.active != nil || o.next != nil || o.describeActive() != notKnown {
+		t.Error("a rule applies although usage is unknown")
+	}
+	if o := offloadOf(zos.Structure{SizeUsed: zos.Of(95), Defined: zos.Definition{Offload: "DB2", Rules: defaults}}); o.active != nil {
+		t.Error("a rule applies with OFFLOAD(DB2)")
+	}
+}
+
+func TestStructureUsage(t *testing.T) {
+	tests := []struct {
+		space, used, most, want zos.Number
+	}{
+		{zos.Of(43), zos.Of(78084), zos.Of(211480), zos.Of(43)},
+		{zos.Of(43), zos.Of(200000), zos.Of(211480), zos.Of(94)},
+		{zos.Number{}, zos.Of(50), zos.Of(100), zos.Of(50)},
+		{zos.Of(43), zos.Of(50), zos.Of(0), zos.Of(43)},
+		{zos.Number{}, zos.Number{}, zos.Of(100), zos.Number{}},
+	}
+	for _, test := range tests {
+		if got := structureUsage(zos.Structure{SizeUsed: test.space, EntriesUsed: test.used, EntriesMax: test.most}); got != test.want {
+			t.Errorf("%v: %v", test, got)
+		}
+	}
+}
+
+// The active rule has the smallest size among those whose threshold is reached; the next
+// rule's size is smaller still.
+func TestOffloadRulesInOrder(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		draw := func(label string, most int64) int64 { return rapid.Int64Range(0, most).Draw(t, label) }
+		all := offloadRules(draw("s1", 64), draw("t1", 100), draw("s2", 64), draw("t2", 100), draw("s3", 64), draw("t3", 100))
+		s := zos.Structure{SizeUsed: zos.Of(draw("fill", 100)), Defined: zos.Definition{Offload: "SMDS", Rules: all}}
+		o := offloadOf(s)
+		smallest := int64(unusedSize)
+		for _, r := range enabledRules(s.Defined) {
+			if r.threshold <= s.SizeUsed.Value {
+				smallest = min(smallest, r.size)
+			}
+		}
+		if (o.active == nil) != (smallest == unusedSize) || o.active != nil && o.active.size != smallest {
+			t.Fatalf("%+v, least %d", o.active, smallest)
+		}
+		if o.next != nil && (o.next.threshold <= s.SizeUsed.Value || o.next.size >= smallest) {
+			t.Fatalf("next %+v", o.next)
+		}
+	})
+}

@@ -1,0 +1,150 @@
+package smdsexpand
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/mqhk/mqhk/internal/humanize"
+
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
+)
+
+// Kinds of report object. The agent records some of their facts as samples for later
+// forecasts, so these must be plain numbers: used_blocks, data_blocks, extents, hi_a_rba
+// and lowest_free, and for structures size_used and entries_used.
+const (
+	dataSetKind   = "data-set"
+	structureKind = "structure"
+)
+
+// objects returns the data sets, followed by their structures.
+func objects(state groupState, c config) []plugins.Object {
+	list := make([]plugins.Object, 0, len(state.dataSets)+len(state.structures))
+	for _, s := range state.dataSets {
+		verdict, reason := s.verdict(c)
+		list = append(list, plugins.Object{Kind: dataSetKind, Name: s.Structure, Owner: s.Owner, Facts: s.facts(c), Verdict: verdict, Reason: reason})
+	}
+	for _, s := range state.structures {
+		list = append(list, structureObject(s))
+	}
+	return list
+}
+
+// facts returns a data set's facts, omitting unknown ones.
+func (s *dataSetState) facts(c config) map[string]string {
+	f := map[string]string{"status": string(s.Status), "access": s.Access, "name": s.Name, "dsexpand": s.expands.String(), "expandst": s.expandStatus()}
+	number := func(name string, n zos.Number) {
+		if n.Known {
+			f[name] = strconv.FormatInt(n.Value, 10)
+		}
+	}
+	number("used_blocks", s.Usage.Used)
+	number("data_blocks", s.Usage.Data)
+	number("total_blocks", s.Usage.Total)
+	number("used_percent", s.percentUsed)
+	number("messages", s.Usage.Messages)
+	number("block_bytes", s.blockSize)
+	number("buffers", s.pool.buffers)
+	number("buffer_bytes", s.pool.storage())
+	number("lowest_free", s.pool.lowestFree)
+	number("wait_percent", s.pool.waitPercent)
+	if s.Catalog != nil && s.Catalog.Allocated.Known {
+		f["hi_a_rba"] = strconv.FormatInt(s.Catalog.Allocated.Value, 10)
+	}
+	if s.headroom.known {
+		f["extents"] = strconv.FormatInt(s.headroom.extents, 10)
+		f["extents_left"] = strconv.FormatInt(s.headroom.left, 10)
+		f["extents_limit"] = fmt.Sprintf("%d (%s)", s.headroom.maxExtents, s.headroom.extentLimit)
+		f["expansions_left"] = fmt.Sprintf("%d to %d", s.headroom.minExpansions(c.limits), s.headroom.maxExpansions(c.limits))
+	}
+	if s.hasGrowth && s.size.Known {
+		f["next_expansion"] = humanize.Bytes(s.growth.step(s.size.Value))
+		if s.headroom.known {
+			f["largest"] = humanize.Bytes(s.headroom.guaranteedSize(c.limits, s.growth, s.size.Value))
+		}
+	}
+	if s.Usage.Used.Known || s.outlook.hasForecast {
+		f["forecast"] = s.outlook.String()
+	}
+	f["connections"] = s.describeConnections()
+	for name, value := range f {
+		if value == "" {
+			delete(f, name)
+		}
+	}
+	return f
+}
+
+func (s *dataSetState) describeConnections() string {
+	if len(s.Connections) == 0 {
+		return ""
+	}
+	usable := 0
+	for _, c := range s.Connections {
+		if !c.Useless() {
+			usable++
+		}
+	}
+	return fmt.Sprintf("%d of %d usable", usable, len(s.Connections))
+}
+
+// verdict returns the verdict and reason of a data set's report object.
+func (s *dataSetState) verdict(c config) (verdict, reason string) {
+	blocker := s.expansionBlocker()
+	switch d, grows := s.expectedDemand(c); {
+	case s.hasFailed():
+		return "failed", "its messages cannot be read"
+	case !s.percentUsed.Known:
+		return "not-known", "usage is unknown"
+	case s.percentUsed.Value >= expandPercent && blocker != "":
+		return "full", blocker
+	case s.expandStatus() == "FAILED" || s.expandStatus() == "MAXIMUM":
+		return "stuck", blocker
+	case grows && s.headroom.known && !d.fits:
+		return "runs-out", d.String()
+	case s.percentUsed.Value >= expandPercent:
+		return "expands", s.describeNextExpansion()
+	case s.percentUsed.Value >= c.fullPercent:
+		return "filling", s.describeNextExpansion()
+	case grows && s.headroom.known:
+		return "grows", d.String()
+	case s.headroom.known && s.headroom.left <= c.fewExtents:
+		return "few-extents", s.describeExtentLimit(c.limits)
+	case !s.headroom.known:
+		return "fits", "for now; its extent count is unknown"
+	}
+	return "fits", ""
+}
+
+func structureObject(s structureState) plugins.Object {
+	f := map[string]string{}
+	number := func(name string, n zos.Number) {
+		if n.Known {
+			f[name] = strconv.FormatInt(n.Value, 10)
+		}
+	}
+	o := offloadOf(*s.Structure)
+	number("size_used", s.SizeUsed)
+	number("entries_used", s.EntriesUsed)
+	number("entries_max", s.EntriesMax)
+	number("size_max_kb", s.SizeMaxKB)
+	number("fill_percent", o.percentUsed)
+	f["offloaded_now"], f["offload_next"] = o.describeActive(), o.describeNext()
+	if when := s.forecastNextRule(o); when != "" {
+		f["offload_next_when"] = when
+	}
+	f["in_data_sets"] = recoverypoint.BytesRoundedUp(s.bytes)
+	if s.OffloadUse != "" {
+		f["offlduse"] = s.OffloadUse
+	}
+	if s.Status != "" {
+		f["status"] = string(s.Status)
+	}
+	verdict := "offloads"
+	if o.active != nil {
+		verdict = "offloads-more"
+	}
+	return plugins.Object{Kind: structureKind, Name: s.Name, Facts: f, Verdict: verdict}
+}

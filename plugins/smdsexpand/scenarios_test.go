@@ -1,0 +1,201 @@
+package smdsexpand
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// sortedCodes returns the distinct finding codes of a plan, sorted.
+func sortedCodes(plan plugins.Plan) string {
+	var codes []string
+	for _, f := range plan.Findings {
+		codes = append(codes, string(f.Code))
+	}
+	slices.Sort(codes)
+	return strings.Join(slices.Compact(codes), " ")
+}
+
+// The example must give the results that its comments describe.
+func TestExample(t *testing.T) {
+	plan := planText(t, exampleText(t), nil)
+	if got, want := sortedCodes(plan), "buffers-short data-set-expanded data-set-filling expansion-ahead extents-refreshed too-little-history"; got != want {
+		t.Errorf("findings\n got %s\nwant %s", got, want)
+	}
+	for code, want := range map[finding.Code]string{
+		finding.DataSetFilling:  "APPSTR1/QMA1: 91% is in use; the next expansion, at 90%, adds 182.8 MiB, a tenth of its size, since it has no secondary quantity",
+		finding.DataSetExpanded: "APPSTR1/QMA1: it expanded at 2026-05-27 23:01:00 by 42480 pages to 466740 in all; it has 11 of 123 extents",
+		finding.BuffersShort:    "APPSTR1/QMBK: 12 requests were waiting for a buffer at the same time (3% of all requests waited): ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112), 112 x 256.0 KiB = 28.0 MiB of storage",
+	} {
+		if got := findingTexts(plan, code); len(got) != 1 || got[0] != want {
+			t.Errorf("%s\n got %q\nwant %q", code, got, want)
+		}
+	}
+	if len(plan.Actions) != 0 {
+		t.Errorf("actions without a setting: %+v", plan.Actions)
+	}
+	verdicts := map[string]string{}
+	for _, o := range plan.Objects {
+		verdicts[o.Kind+" "+o.Name+" "+o.Owner] = o.Verdict
+	}
+	if got := fmt.Sprint(verdicts); got != fmt.Sprint(map[string]string{
+		"data-set APPSTR1 QMA1": "expands", "data-set APPSTR1 QMA2": "fits", "data-set APPSTR1 QMBK": "fits",
+		"data-set CSQSYSAPPL QMA1": "fits", "data-set CSQSYSAPPL QMA2": "fits", "data-set CSQSYSAPPL QMBK": "fits",
+		"structure APPSTR1 ": "offloads", "structure CSQSYSAPPL ": "offloads",
+	}) {
+		t.Errorf("verdicts %s", got)
+	}
+	facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Facts
+	for name, want := range map[string]string{
+		"used_blocks": "6634", "data_blocks": "7291", "total_blocks": "7292", "extents": "11", "extents_left": "112", "hi_a_rba": "1911767040", "lowest_free": "45",
+		"buffers": "100", "buffer_bytes": "26214400", "connections": "3 of 3 usable", "next_expansion": "182.8 MiB",
+	} {
+		if facts[name] != want {
+			t.Errorf("%s is %q, want %q", name, facts[name], want)
+		}
+	}
+	if !strings.Contains(facts["forecast"], " to ") || !strings.Contains(facts["forecast"], "last value") {
+		t.Errorf("forecast %q names no interval or no method", facts["forecast"])
+	}
+	if facts := findObject(t, plan, "structure", "APPSTR1", "").Facts; facts["size_used"] != "43" || facts["entries_used"] != "78084" || facts["offload_next"] != "OFFLD1SZ(32K) OFFLD1TH(70), 27 percentage points away" {
+		t.Errorf("%v", facts)
+	}
+}
+
+// Fragments of the catalog entry of QMA1's data set for APPSTR1.
+const (
+	oneVolume = `      VOLUME
+        VOLSER------------MQV000     PHYREC-SIZE---------4096     HI-A-RBA------1911767040     EXTENT-NUMBER---------11
+        DEVTYPE------X'3010200F'     PHYRECS/TRK-----------12     HI-U-RBA------1911767040     EXTENT-TYPE--------X'40'
+        VOLFLAG------------PRIME     TRACKS/CA-------------15
+`
+	manyExtents = `        REC-DELETED------------0     SPLITS-CA--------------0     EXTENTS--------------250
+`
+)
+
+// exampleWith250Extents returns the example with 250 extents, on three volumes, in QMA1's
+// data set.
+func exampleWith250Extents(t *testing.T) string {
+	t.Helper()
+	volumes := ""
+	for i, n := range []int{123, 123, 4} {
+		volumes += strings.NewReplacer("MQV000", fmt.Sprintf("MQV%03d", i), "EXTENT-NUMBER---------11", fmt.Sprintf("EXTENT-NUMBER--------%3d", n)).Replace(oneVolume)
+	}
+	return edit(t, exampleText(t), oneVolume, volumes,
+		"        REC-DELETED------------0     SPLITS-CA--------------0     EXTENTS---------------11\n", manyExtents)
+}
+
+// 250 of 255 extents is a warning, unless the data class has extent constraint removal. A
+// data set cannot shrink, so no finding may suggest it.
+func TestFewExtentsLeft(t *testing.T) {
+	text := exampleWith250Extents(t)
+	plan := planText(t, text, nil)
+	got := findingTexts(plan, finding.ExtentsShort)
+	if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1/QMA1: 5 extents left: it has 250 of at most 255 (255 in total without extent constraint removal), enough for 1 expansion;") {
+		t.Errorf("%q", got)
+	}
+	plan = planText(t, text, map[string]any{"constraint_removed": []string{"DCSMDS"}, "volumes": int64(59)})
+	if got := findingTexts(plan, finding.ExtentsShort); got != nil {
+		t.Errorf("%q", got)
+	}
+	if facts := findObject(t, plan, "data-set", "APPSTR1", "QMA1").Facts; facts["extents_left"] != "7007" || !strings.HasPrefix(facts["extents_limit"], "7257 ") {
+		t.Errorf("%v", facts)
+	}
+	for _, f := range plan.Findings {
+		if entry, _ := finding.Lookup(f.Code); strings.Contains(f.Text, "reduce") || strings.Contains(entry.Remedy, "smaller") {
+			t.Errorf("%s suggests shrinking: %s", f.Code, f.Text)
+		}
+	}
+}
+
+// 4500 cylinders of messages need a data set of over 5000 cylinders. From 1000 cylinders
+// without a secondary quantity, that takes 17 expansions.
+func TestExpectSetting(t *testing.T) {
+	plan := planText(t, exampleText(t), map[string]any{"expect": int64(4500 * cylinder)})
+	var texts []string
+	for _, text := range findingTexts(plan, finding.ExpansionAhead) {
+		if strings.HasPrefix(text, "APPSTR1/QMA2:") {
+			texts = append(texts, text)
+		}
+	}
+	if len(texts) != 1 || !strings.Contains(texts[0], "it is expected to hold 3.1 GiB, which requires 17 expansions;") {
+		t.Errorf("%q", texts)
+	}
+}
+
+// With alter_buffers, the advice becomes a command on the owner, limited by
+// buffer_storage.
+func TestAlterBuffers(t *testing.T) {
+	plan := planText(t, exampleText(t), map[string]any{"alter_buffers": true})
+	if len(plan.Actions) != 1 {
+		t.Fatalf("%+v", plan.Actions)
+	}
+	a := plan.Actions[0]
+	if a.Command.Text != "ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)" || a.QueueManager != "QMBK" || a.Command.QueueManager != "QMBK" || a.Object != "APPSTR1/QMBK" ||
+		a.Reason != "12 requests were waiting for a buffer at the same time (3% of all requests waited); 112 x 256.0 KiB = 28.0 MiB of storage" {
+		t.Errorf("%+v", a)
+	}
+	plan = planText(t, exampleText(t), map[string]any{"alter_buffers": true, "buffer_storage": int64(25 << 20)})
+	if len(plan.Actions) != 0 || !strings.Contains(findingTexts(plan, finding.BuffersShort)[0], "100 x 256.0 KiB = 25.0 MiB of storage, and more would exceed buffer_storage") {
+		t.Errorf("%+v %q", plan.Actions, findingTexts(plan, finding.BuffersShort))
+	}
+	plan = planText(t, edit(t, exampleText(t), "12%     -12    3%", "12%       0    0%"), map[string]any{"alter_buffers": true})
+	if len(plan.Actions) != 0 || findingTexts(plan, finding.BuffersShort) != nil {
+		t.Error("advice although no request waited")
+	}
+	plan = planText(t, edit(t, exampleText(t), "QMBK   3 !QMBK    ACTIVE ", "QMBK   3 !QMBK    INACTIVE"), map[string]any{"alter_buffers": true})
+	for _, a := range plan.Actions {
+		if a.QueueManager == "QMBK" {
+			t.Errorf("a command to a member that does not run: %+v", a)
+		}
+	}
+	plan = planText(t, exampleText(t), map[string]any{"buffer_storage": int64(20 << 20)})
+	if got := findingTexts(plan, finding.BuffersLarge); len(got) != 6 || got[0] != "APPSTR1/QMA1: DSBUFS(100) of 256.0 KiB each use 25.0 MiB, but buffer_storage allows 20.0 MiB" {
+		t.Errorf("%q", got)
+	}
+}
+
+// CSQE219I with zero or negative pages gives one warning and is not counted as an
+// expansion.
+func TestExtentsRefreshedIsNotExpansion(t *testing.T) {
+	const line = "0 pages added, total pages 466740\n"
+	again := line + "N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I !QMA2 CSQEDSS4 Extents refreshed for SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS, -180 pages added, total pages 466740\n"
+	plan := planText(t, edit(t, exampleText(t), line, again), nil)
+	if got := findingTexts(plan, finding.ExtentsRefreshed); len(got) != 1 || !strings.Contains(got[0], "pages were added (and 1 more like it); this is not an expansion") {
+		t.Errorf("%q", got)
+	}
+	if got := findingTexts(plan, finding.DataSetExpanded); len(got) != 1 {
+		t.Errorf("%q", got)
+	}
+	// A positive count is not an expansion either; only the owner's CSQE217I is.
+	plan = planText(t, edit(t, exampleText(t), " 0 pages added", " 42480 pages added"), nil)
+	if len(findingTexts(plan, finding.ExtentsRefreshed)) != 0 || len(findingTexts(plan, finding.DataSetExpanded)) != 1 {
+		t.Error(sortedCodes(plan))
+	}
+	plan = planText(t, edit(t, exampleText(t), "CSQE217I !QMA1", "CSQE217I !QMA2"), nil)
+	if got := findingTexts(plan, finding.DataSetExpanded); got != nil {
+		t.Errorf("another member's message counts: %q", got)
+	}
+	plan = planText(t, edit(t, exampleText(t), ", 42480 pages added", ", 0 pages added"), nil)
+	if got := findingTexts(plan, finding.DataSetExpanded); got != nil {
+		t.Errorf("nothing was added: %q", got)
+	}
+}
+
+// Each data set is listed once, however many members report it.
+func TestOneObjectPerDataSet(t *testing.T) {
+	plan := planText(t, exampleText(t), nil)
+	var sets []string
+	for _, o := range plan.Objects {
+		if o.Kind == dataSetKind && o.Name == "APPSTR1" {
+			sets = append(sets, o.Owner)
+		}
+	}
+	if !slices.Equal(sets, []string{"QMA1", "QMA2", "QMBK"}) {
+		t.Errorf("%v", sets)
+	}
+}

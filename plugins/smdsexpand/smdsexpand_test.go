@@ -1,0 +1,162 @@
+package smdsexpand
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/plantest"
+	"github.com/mqhk/mqhk/plugins/plugintest"
+)
+
+// countingQuerier counts the queries that it forwards.
+type countingQuerier struct {
+	mq.Asker
+	mu    sync.Mutex
+	count map[mq.Question]int
+}
+
+func (n *countingQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	n.mu.Lock()
+	n.count[q]++
+	n.mu.Unlock()
+	return n.Asker.Ask(ctx, q)
+}
+
+// To limit load, each query is sent once, DISPLAY USAGE is restricted to TYPE(SMDS), and
+// there are only two queries per structure.
+func TestQueries(t *testing.T) {
+	querier, target := replay(t, exampleText(t))
+	n := &countingQuerier{Asker: querier, count: map[mq.Question]int{}}
+	planTarget(t, n, target, nil)
+	languages := Plugin{}.Describe().Languages
+	var texts []string
+	for q, times := range n.count {
+		if times != 1 {
+			t.Errorf("sent %d times: %s", times, q)
+		}
+		if !slices.Contains(languages, q.Language) {
+			t.Errorf("the language of %s is not listed by Describe", q)
+		}
+		if q.Language == mq.MQSC {
+			texts = append(texts, q.QueueManager+" "+q.Text)
+		}
+	}
+	slices.Sort(texts)
+	want := []string{
+		"QSG1 DISPLAY CFSTATUS(*) TYPE(BACKUP)", "QSG1 DISPLAY CFSTATUS(*) TYPE(SMDS)", "QSG1 DISPLAY CFSTATUS(*) TYPE(SUMMARY)",
+		"QSG1 DISPLAY CFSTRUCT(*) ALL", "QSG1 DISPLAY GROUP",
+		"QSG1 DISPLAY LOG CMDSCOPE(*)",
+		"QSG1 DISPLAY SMDS(*) CFSTRUCT(APPSTR1) ALL", "QSG1 DISPLAY SMDS(*) CFSTRUCT(CSQSYSAPPL) ALL",
+		"QSG1 DISPLAY SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(*)", "QSG1 DISPLAY SMDSCONN(*) CFSTRUCT(CSQSYSAPPL) CMDSCOPE(*)",
+		"QSG1 DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)",
+	}
+	if diff := cmp.Diff(want, texts); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// Every output layout must give the same plan.
+func TestLayouts(t *testing.T) {
+	g := zostest.Group(zostest.Size{Members: 3, Structures: 3, Days: 6})
+	first := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), nil)
+	if len(first.Objects) != 12 {
+		t.Fatalf("%d objects", len(first.Objects))
+	}
+	for _, layout := range zostest.Layouts() {
+		plan := planText(t, string(zostest.Transcript(g, layout)), nil)
+		if diff := cmp.Diff(first.Objects, plan.Objects); diff != "" {
+			t.Errorf("%s: %s", layout, diff)
+		}
+		if diff := cmp.Diff(first.Findings, plan.Findings); diff != "" {
+			t.Errorf("%s: %s", layout, diff)
+		}
+	}
+}
+
+func TestConformance(t *testing.T) {
+	script, err := transcript.Parse("qsg1.mqt", strings.NewReader(exampleText(t)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	plugintest.Conform(t, Plugin{Version: "1"}, plugintest.Options{
+		Rounds:     testrun.Pick(1, 5),
+		Transcript: script, Tree: t.TempDir(),
+		Settings: map[string]any{"alter_buffers": true, "expand_again": []string{"APPSTR1/QMA1"}},
+	})
+}
+
+// largestGroup returns the largest supported group: 32 members, 63 structures and 90 days
+// of history.
+func largestGroup(tb testing.TB) (*transcript.Transcript, mq.Target) {
+	tb.Helper()
+	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90})
+	script, err := transcript.Parse("group.mqt", strings.NewReader(string(zostest.Transcript(g, zostest.CommandServer))), nil)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return script, script.Targets()[0]
+}
+
+// The plan for a large group lists every data set and stays within the agent's limits.
+func TestLargeGroup(t *testing.T) {
+	g := zostest.Group(zostest.Size{Members: 12, Structures: 20, Days: 5, Archives: 5})
+	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), map[string]any{"pictures": int64(100)})
+	if len(plan.Objects) != 20*12+20 || len(plan.Pictures) > 200 || plugins.CheckPictures(plan.Pictures) != nil {
+		t.Errorf("%d objects, %d pictures", len(plan.Objects), len(plan.Pictures))
+	}
+	forecasts := 0
+	for _, o := range plan.Objects {
+		if strings.Contains(o.Facts["forecast"], "80% prediction interval") {
+			forecasts++
+		}
+	}
+	if forecasts == 0 || forecasts > maxForecasts {
+		t.Errorf("%d forecasts", forecasts)
+	}
+}
+
+func BenchmarkLargest(b *testing.B) {
+	script, target := largestGroup(b)
+	runtime.GC()
+	b.ReportAllocs()
+	for b.Loop() {
+		planTarget(b, script.Player(), target, nil)
+	}
+}
+
+// BenchmarkGroupState measures planning without observation.
+func BenchmarkGroupState(b *testing.B) {
+	script, target := largestGroup(b)
+	g, err := zos.Read(b.Context(), script.Player(), target, requiredData)
+	if err != nil {
+		b.Fatal(err)
+	}
+	c, history := defaultConfig(b), loadSamples(b.Context(), script.Player(), &g)
+	for b.Loop() {
+		state := newGroupState(b.Context(), &g, history, c)
+		_ = findings(&g, state, c)
+		_, _ = objects(state, c), charts(b.Context(), &g, state, c)
+	}
+}
+
+func TestCancelled(t *testing.T) {
+	querier, target := replay(t, exampleText(t))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	cancel()
+	if _, err := (Plugin{}).Plan(ctx, newRequest(t, target, nil), plantest.NewHost(querier)); err == nil {
+		t.Error("no error after cancellation")
+	}
+}
