@@ -220,6 +220,21 @@ type Totals struct {
 	BytesWaiting int64 `json:"bytes_waiting,omitempty"`
 }
 
+// Add adds other to t.
+func (t *Totals) Add(other Totals) {
+	t.Segments += other.Segments
+	t.Delete += other.Delete
+	t.Archive += other.Archive
+	t.Keep += other.Keep
+	t.Hold += other.Hold
+	t.Archived += other.Archived
+	t.Lost += other.Lost
+	t.BytesFreed += other.BytesFreed
+	t.BytesKept += other.BytesKept
+	t.Waiting += other.Waiting
+	t.BytesWaiting += other.BytesWaiting
+}
+
 // Withheld reports whether a was not performed because the task's allow list does
 // not include it. A withheld action does not fail the run.
 func (t Target) Withheld(a Action) bool {

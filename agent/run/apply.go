@@ -10,6 +10,8 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -23,8 +25,8 @@ const maxRounds = 3
 type applier struct {
 	*runner
 	job        job
-	pluginInfo *runningPlugin // the initial process; its description also holds after a restart
-	lease      *Lease         // the target's ApplyTask lease
+	pluginInfo *runningPlugin   // the initial process; its description also holds after a restart
+	lease      *operation.Lease // the target's ApplyTask lease
 	writer     connect.Writer
 	clock      connect.Clock // of a simulated target that is open for changes; otherwise nil
 	shared     *targetState
@@ -63,7 +65,7 @@ func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) recor
 	case errors.As(err, &stop):
 		t.Findings = append([]finding.Finding{finding.New(stop.Code, "%s", stop.Why)}, t.Findings...)
 	case ctx.Err() != nil && t.Name != "":
-		if IsLeaseLost(ctx) {
+		if operation.IsLeaseLost(ctx) {
 			t.Findings = append([]finding.Finding{finding.New(finding.RunStopped, "%s: %v", j.target.Name, context.Cause(ctx))}, t.Findings...)
 		}
 	case t.Name == "":
@@ -87,11 +89,11 @@ func (a *applier) apply(ctx context.Context) (t record.Target, err error) {
 	if !known {
 		return a.planFirstRun(ctx)
 	}
-	a.lease, err = a.AcquireLease(ctx, ledger.Firing{Target: a.job.target.Name, Task: ApplyTask, Policy: a.job.policy.Name})
+	a.lease, err = a.Env().AcquireLease(ctx, ledger.Firing{Target: a.job.target.Name, Task: operation.ApplyTask, Policy: a.job.policy.Name})
 	if err != nil {
 		return record.Target{}, err
 	}
-	defer a.ReleaseLease(ctx, a.lease, Applied)
+	defer a.Env().ReleaseLease(ctx, a.lease, Applied)
 	ctx, end := a.lease.Context(ctx)
 	defer end()
 	if a.pluginInfo, err = a.runner.plugin(a.job.task.Plugin); err != nil {
@@ -121,7 +123,7 @@ func (a *applier) openWriter(ctx context.Context) error {
 	}
 	writer, err := a.Gate.Writer(ctx, a.job.target, a.job.driver())
 	if err != nil {
-		return &ConnectionError{err}
+		return &operation.ConnectionError{err}
 	}
 	a.writer, a.clock = writer, connect.ClockOf(writer)
 	return nil
@@ -158,8 +160,8 @@ func (a *applier) planFirstRun(ctx context.Context) (record.Target, error) {
 func (a *applier) plan(ctx context.Context) (jobPlan, error) {
 	var p jobPlan
 	var planErr error
-	err := a.Observe(ctx, a.job.target, func(seen *QueryCache) {
-		p, planErr = a.planJob(ctx, a.job, a.shared.queryCache(seen.source))
+	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
+		p, planErr = a.planJob(ctx, a.job, a.shared.queryCache(cache.Source()))
 	})
 	return p, errors.Join(err, planErr)
 }
@@ -233,23 +235,6 @@ func (a *applier) guardPlan(ctx context.Context, actions []plugins.Action) error
 	return nil
 }
 
-const observeTimeout = 10 * time.Minute
-
-// takeSnapshot observes the target again, independently of the plugin.
-func (a *applier) takeSnapshot(ctx context.Context) (Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
-	defer cancel()
-	var seen Snapshot
-	var observeErr error
-	err := a.Observe(ctx, a.job.target, func(o *QueryCache) {
-		view := o.View()
-		if seen, observeErr = Take(ctx, view, a.job.target, a.job.constraint().retention()); observeErr == nil {
-			seen.ReadStartTime(ctx, view, a.job.target)
-		}
-	})
-	return seen, errors.Join(err, observeErr)
-}
-
 // nextRound adds the results so far to the plugin's request.
 func (a *applier) nextRound() {
 	a.job.request.Round++
@@ -291,4 +276,13 @@ func (a *applier) mergeRound(later record.Target) {
 	}
 	*a.record = later
 	a.indexActions()
+}
+
+// checkConfig returns a *StopError if the configuration on disk differs from the one that
+// this run uses.
+func (a *applier) checkConfig() error {
+	if a.ConfigChanged != nil && a.ConfigChanged() {
+		return stopErrorf(finding.ConfigChanged, "%s: the configuration files have changed since mqhk started; all actions are blocked until it is restarted", a.job.target.Name)
+	}
+	return nil
 }

@@ -1,11 +1,15 @@
 package run
 
 import (
+	"bytes"
 	"context"
+	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
@@ -89,6 +93,7 @@ func (customOnlyPlugin) Plan(context.Context, plugins.Request, mq.Asker, func(st
 }
 
 func (customOnlyPlugin) Confirms() bool { return false }
+
 func (customOnlyPlugin) Performs() bool { return true }
 
 func (customOnlyPlugin) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
@@ -106,5 +111,157 @@ func TestApplyWithPluginThatIgnoresLog(t *testing.T) {
 	second := s.run(connect.Apply, "unsaved").Targets[0]
 	if len(second.Actions) != 1 || second.Actions[0].Outcome != "done" || second.Actions[0].Evidence != "did it" {
 		t.Errorf("the second run: %v\n%s", second.Findings, outcomes(second))
+	}
+}
+
+// A plugin that asks for another round gets the earlier results. A dry run has one round.
+func TestRounds(t *testing.T) {
+	s := newReadySite(t)
+	s.advance(20)
+	plugin := newCommandPlugin(recordImages)
+	plugin.again = true
+	s.plugin = plugin
+	s.run(connect.Plan, "unsaved")
+	if len(*plugin.requests) != 1 {
+		t.Fatalf("a dry run plans %d times", len(*plugin.requests))
+	}
+	before := s.receivers()
+	*plugin.requests = nil
+	rec := s.run(connect.Apply, "unsaved")
+	target := rec.Targets[0]
+	if rec.Run.Outcome != Applied || len(*plugin.requests) != 2 {
+		t.Fatalf("%s after %d plans: %v", rec.Run.Outcome, len(*plugin.requests), target.Findings)
+	}
+	second := (*plugin.requests)[1]
+	if second.Round != 2 || len(second.Earlier) == 0 || second.Earlier[0].Action != "do" || second.Earlier[0].State != plugins.Done {
+		t.Errorf("the second request: %+v", second)
+	}
+	later := 0
+	ids := map[string]bool{}
+	for _, a := range target.Actions {
+		if ids[a.ID] {
+			t.Errorf("duplicate action ID %s", a.ID)
+		}
+		ids[a.ID] = true
+		if strings.HasPrefix(a.ID, "2:delete") {
+			later++
+		}
+	}
+	if later == 0 || len(s.receivers()) != len(before)-target.ReadBack.Deleted {
+		t.Errorf("the second round deleted nothing:\n%s", outcomes(target))
+	}
+}
+
+func TestLimitsSpanRounds(t *testing.T) {
+	for _, limit := range []string{"max_deletes = 3", "max_percent = 70"} {
+		t.Run(limit, func(t *testing.T) {
+			s := newReadySite(t)
+			s.advance(40)
+			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      %s\n    }", limit), 1)
+			plugin := newCommandPlugin(recordImages)
+			plugin.again = true
+			s.plugin = plugin
+			before := len(s.receivers())
+			rec := s.run(connect.Apply, "unsaved")
+			deleted := rec.Targets[0].ReadBack.Deleted
+			maxDeleted := map[string]int{"max_deletes = 3": 3, "max_percent = 70": before * 70 / 100}[limit]
+			if deleted == 0 || deleted > maxDeleted {
+				t.Errorf("%d of %d deleted, at most %d: %s", deleted, before, maxDeleted, actionOutcomes(rec))
+			}
+		})
+	}
+}
+
+// alwaysReplanPlugin asks for another round in every plan.
+type alwaysReplanPlugin struct{ commandPlugin }
+
+func (p alwaysReplanPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.commandPlugin.Plan(ctx, request, asker, progress)
+	plan.Again = true
+	plan.Actions = append(plan.Actions, plugins.Action{ID: "once more", Kind: plugins.KindAlert, Object: "ORDERS"})
+	return plan, err
+}
+
+func TestRoundsAreLimited(t *testing.T) {
+	s := newReadySite(t)
+	plugin := alwaysReplanPlugin{newCommandPlugin(recordImages)}
+	s.plugin = plugin
+	rec := s.run(connect.Apply, "unsaved")
+	if got := len(*plugin.requests); got != maxRounds || rec.Run.Outcome != Applied {
+		t.Errorf("%d plans, %s", got, rec.Run.Outcome)
+	}
+	var ids []string
+	for _, a := range rec.Targets[0].Actions {
+		if strings.HasSuffix(a.ID, "once more") {
+			ids = append(ids, a.ID+" "+a.Outcome)
+		}
+	}
+	if got := strings.Join(ids, ", "); got != "once more done, 2:once more done, 3:once more done" {
+		t.Error(got)
+	}
+	for i, request := range *plugin.requests {
+		if request.Round != i+1 {
+			t.Errorf("plan %d is of round %d", i+1, request.Round)
+		}
+	}
+}
+
+// max_percent applies to the whole run, relative to the segments at its start, even if
+// each round alone is within it.
+func TestPercentLimitSpansRounds(t *testing.T) {
+	apply := func(limit int) (initial, first, total int) {
+		s := newJournalSite(t, 30)
+		s.cl(changeReceiver, recordImages) // the first round deletes the receivers so far
+		for range 12 {
+			s.cl(changeReceiver) // the second deletes these, after the images
+		}
+		s.run(connect.Plan, "unsaved")
+		if limit > 0 {
+			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      max_percent = %d\n    }", limit), 1)
+		}
+		plugin := newCommandPlugin(recordImages)
+		plugin.again = true
+		s.plugin = plugin
+		initial = len(s.receivers())
+		rec := s.run(connect.Apply, "unsaved")
+		for _, a := range rec.Targets[0].Actions {
+			if a.Kind == string(plugins.KindDelete) && a.Outcome == string(plugins.Done) && !strings.HasPrefix(a.ID, "2:") {
+				first++
+			}
+		}
+		return initial, first, initial - len(s.receivers())
+	}
+	initial, first, total := apply(0)
+	rest := initial - first
+	limit := max(first*100/initial, (total-first)*100/rest) + 2
+	if limit*initial >= total*100 {
+		t.Fatalf("of %d receivers, %d and then %d of %d were deleted: no limit separates one round from the whole run", initial, first, total-first, rest)
+	}
+	if _, early, got := apply(limit); early != first || got != initial*limit/100 {
+		t.Errorf("limit of %d percent: %d and then %d of %d were deleted, want %d in total", limit, early, got-early, initial, initial*limit/100)
+	}
+}
+
+// Each skipped action has its result in the record, but only one warning is logged.
+func TestSkipAllLogsOnce(t *testing.T) {
+	for n, want := range map[int]string{0: "", 1: "outcome=skipped evidence=why", 3: "actions=3 first=S0.LOG evidence=why"} {
+		var out bytes.Buffer
+		a := &applier{runner: &runner{Order: Order{Log: slog.New(slog.NewTextHandler(&out, nil))}}, results: map[string]plugins.Result{}, actionIndex: map[string]int{}, record: &record.Target{}}
+		var actions []plugins.Action
+		for i := range n {
+			id := fmt.Sprint(i)
+			actions = append(actions, plugins.Action{ID: id, Object: "S" + id + ".LOG"})
+			a.actionIndex[id] = i
+			a.record.Actions = append(a.record.Actions, record.Action{ID: id})
+		}
+		a.skipAll(actions, "why")
+		if got := out.String(); strings.Count(got, "\n") != min(n, 1) || !strings.Contains(got, want) {
+			t.Errorf("%d: %s", n, got)
+		}
+		for _, action := range a.record.Actions {
+			if action.Outcome != string(plugins.Skipped) || action.Evidence != "why" {
+				t.Errorf("%+v", action)
+			}
+		}
 	}
 }

@@ -1,5 +1,26 @@
-// Package run does one run: it observes each target once, lets plugins plan
-// under every policy asked for, and writes down what was seen and what would
-// be done as a ledger.Record. It changes nothing: a plan is the same code
-// stopped before there are hands.
+// Package run plans and applies housekeeping tasks. In plan mode it opens no writer, so
+// targets are not modified.
+//
+// The entry points are in run.go. [Plan] is a dry run that is not recorded. [Run] is a
+// dry run or an apply, depending on the gate in its options, and is recorded in the
+// ledger. Both split the work into jobs, one for each task on each target. A job passes
+// through five stages, and each stage has the files that begin with its name:
+//
+//  1. Observe. The target is queried over a read-only connection. Responses are cached,
+//     so that all plugins and the agent's own snapshot see the same data.
+//  2. Plan. The task's plugin returns verdicts and actions, or the actions come from a
+//     saved plan.
+//  3. Guard. The plan is validated against the task's allow list and the target's scope.
+//     The deletion guard then checks every segment against the agent's snapshot and the
+//     retention constraints of all policies on the target. Any objection blocks the whole
+//     plan. A dry run goes from here to the last stage.
+//  4. Apply. Holding the target's lease, the job reconciles the intents that earlier runs
+//     left open, and then runs the first three stages. It makes an intent durable before
+//     each action, verifies a copy before deleting its segment, and has the guard check
+//     each delete again on a recent snapshot. A final snapshot verifies the result.
+//  5. Record. The verdicts, actions and findings become a [record.Record], from which
+//     reports are made.
+//
+// The subpackages are planfile, the format of saved plans; restore and prune, which work
+// on the copies in the stores; and operation, which those two share with this package.
 package run

@@ -2,71 +2,19 @@ package run
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
-
-func (s *extentSite) takeSnapshot() Snapshot {
-	s.t.Helper()
-	r := newRunner(s.options(connect.Plan, "saved"))
-	var seen Snapshot
-	s.must(r.Observe(s.t.Context(), s.target, func(o *QueryCache) {
-		var err error
-		seen, err = Take(s.t.Context(), o.View(), s.target, platform.Retention{})
-		s.must(err)
-	}))
-	return seen
-}
-
-// storeCopy stores content as the copy of an extent, made by the given run.
-func (s *extentSite) storeCopy(seen Snapshot, runID string, number int, content []byte) {
-	s.t.Helper()
-	segment, ok := seen.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)})
-	if !ok {
-		s.t.Fatalf("%d is not there", number)
-	}
-	facts := seen.Segments[segment.ID].Facts
-	facts.Bytes, facts.Run = int64(len(content)), runID
-	_, err := s.store.Put(s.t.Context(), segment, facts, bytes.NewReader(content))
-	s.must(err)
-}
-
-// newArchivedSite returns a site whose extents before the restart point already have
-// copies.
-func newArchivedSite(t *testing.T) *extentSite {
-	t.Helper()
-	s := newExtentSite(t, mediaOldest())
-	by := s.run(connect.Plan, "fast-startup").Run.ID
-	seen := s.takeSnapshot()
-	for n := 100; n < 115; n++ {
-		body, err := os.ReadFile(s.path(n))
-		s.must(err)
-		s.storeCopy(seen, by, n, body)
-	}
-	return s
-}
-
-// checkRetained checks that a run deleted nothing from an extent onwards, and that its
-// messages contain want.
-func (s *extentSite) checkRetained(target record.Target, from int, want string) {
-	s.t.Helper()
-	if !strings.Contains(allMessages(target), want) || taskOutcome(target, false) == Applied {
-		s.t.Errorf("messages do not contain %q: %s", want, allMessages(target))
-	}
-	if got := s.extentChecksums(from, 120); len(got) != 120-from+1 {
-		s.t.Errorf("%d extents remain from %d onwards", len(got), from)
-	}
-}
 
 func TestExtentsWithCopiesAreNotArchivedAgain(t *testing.T) {
 	s := newArchivedSite(t)
@@ -159,5 +107,127 @@ func TestSwappedCopiesStopDeletes(t *testing.T) {
 	}
 	if got := strings.Join(damaged, " "); got != "S0000103.LOG S0000110.LOG" {
 		t.Errorf("damaged copies: %s", got)
+	}
+}
+
+// A reverted queue manager reuses extent names. If such an extent is lost, the old copy
+// must not be restored, even if only dry runs saw the revert.
+func TestRestoreIgnoresCopyOfRevertedLog(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newArchivedSite(t) // 100 to 114 have copies from before the revert
+	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
+	s.run(connect.Plan, "fast-startup") // the ledger sees both points go back
+	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 })
+	s.must(os.WriteFile(s.path(110), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
+	s.run(connect.Plan, "fast-startup")
+	s.must(os.Remove(s.path(110)))
+	o := restore.Options{Env: s.options(connect.Apply, "fast-startup").Env(), Target: s.target, Needed: true, For: recovery.Media}
+	list, err := restore.Run(t.Context(), o)
+	if body, readErr := os.ReadFile(s.path(110)); readErr == nil {
+		t.Errorf("%s from before the revert was restored: %q (%+v, %v)", mq.ExtentName(110), body[:12], list, err)
+	}
+}
+
+// Every dry run reports a reverted log until one apply has stopped for it. The next apply
+// continues, and stores its copies alongside the old ones with the same names.
+func TestRevertedLogStopsOneApply(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newArchivedSite(t)
+	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
+	checkReverted := func(mode connect.Mode) {
+		t.Helper()
+		target := s.run(mode, "fast-startup").Targets[0]
+		if !strings.Contains(allMessages(target), "point was in") && !strings.Contains(allMessages(target), "had gone back") || len(target.Actions) > 0 {
+			t.Errorf("%s: %s", allMessages(target), extentOutcomes(target))
+		}
+	}
+	checkReverted(connect.Plan)
+	s.change(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 }) // both have caught up
+	checkReverted(connect.Plan)
+	s.must(os.WriteFile(s.path(103), bytes.Repeat([]byte("second life "), 800)[:8192], 0o660))
+	checkReverted(connect.Apply)
+	s.checkExtents(100, 120)
+	s.checkActions(s.run(connect.Apply, "saved").Targets[0], forExtents(100, 107, "archive N done", "delete N done"))
+	s.checkExtents(108, 120)
+	copiesByRevert := map[bool]int{}
+	for c, err := range s.store.List(t.Context(), s.target.Name) {
+		s.must(err)
+		if c.Segment.Name == mq.ExtentName(103) {
+			copiesByRevert[strings.Contains(c.Incarnation, "; life=")]++
+		}
+	}
+	if copiesByRevert[false] != 1 || copiesByRevert[true] != 1 {
+		t.Errorf("copies of %s from before (false) and after (true) the revert: %v", mq.ExtentName(103), copiesByRevert)
+	}
+}
+
+func (s *extentSite) restartLog() {
+	s.change(func(m *fakemq.Manager) { m.Begun = "LOGSTRDA(2026-05-02) LOGSTRTI(08:00:00) LOGSTRL(<0:0:9:0>)" })
+}
+
+// Earlier versions archived an extent again after each restart.
+func TestRestoreMergesCopiesOfOneLog(t *testing.T) {
+	s := newArchivedSite(t)
+	s.restartLog()
+	body, err := os.ReadFile(s.path(110))
+	s.must(err)
+	s.storeCopy(s.takeSnapshot(), "earlier", 110, body)
+	s.must(os.Remove(s.path(110)))
+	list, err := s.restoreFor(connect.Apply, 0, "S0000109.LOG..S0000110.LOG")
+	if got := formatRestored(list); err != nil || got != "110 done, 109 skipped" {
+		t.Errorf("%s, %v", got, err)
+	}
+}
+
+func TestRestoreFromOtherLogNeedsChecksum(t *testing.T) {
+	s := newArchivedSite(t)
+	checksum := s.extentChecksums(110, 110)[110]
+	s.change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-11_11.11.11" })
+	s.must(os.Remove(s.path(110)))
+	for _, argument := range []string{"S0000110.LOG", "S0000109.LOG..S0000111.LOG"} {
+		if _, err := s.restoreFor(connect.Apply, 0, argument); !errors.Is(err, restore.ErrOtherLog) {
+			t.Errorf("%s: %v", argument, err)
+		}
+	}
+	list, err := s.restoreFor(connect.Apply, 0, "S0000110.LOG@"+checksum[:12])
+	if got := formatRestored(list); err != nil || got != "110 done" {
+		t.Errorf("%s, %v", got, err)
+	}
+	s.must(errors.Join(os.Remove(s.path(110)), os.Remove(s.path(111))))
+	list, err = s.restoreFor(connect.Apply, 0, "S0000110.LOG@"+checksum+"..S0000111.LOG")
+	if got := formatRestored(list); err != nil || got != "111 done, 110 done" {
+		t.Errorf("range: %s, %v", got, err)
+	}
+}
+
+func TestDamagedCopyIsReplacedAfterRestart(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newArchivedSite(t)
+	s.corruptCopy(105)
+	s.apply("fast-startup") // marks the copy as damaged
+	s.restartLog()
+	s.apply("fast-startup")
+	if list := s.manifestsOf(105); len(list) != 1 || list[0].Damage != nil {
+		t.Errorf("manifests: %+v", list)
+	}
+}
+
+// Without a restart, extents that differ from their copies are damaged, and the
+// copies remain valid.
+func TestDamagedExtentsAreNotAReset(t *testing.T) {
+	s := newExtentSite(t, mediaOldest())
+	s.restartLog() // so that it reports a log start
+	by, snap := s.run(connect.Plan, "fast-startup").Run.ID, s.takeSnapshot()
+	for _, n := range []int{110, 111} {
+		body, err := os.ReadFile(s.path(n))
+		s.must(err)
+		s.storeCopy(snap, by, n, body)
+		s.must(os.WriteFile(s.path(n), make([]byte, len(body)), 0o600))
+	}
+	s.checkRetained(s.apply("fast-startup"), 100, "has not restarted")
+	s.must(errors.Join(os.Remove(s.path(110)), os.Remove(s.path(111))))
+	list, err := s.restoreFor(connect.Apply, 0, "S0000110.LOG..S0000111.LOG")
+	if got := formatRestored(list); err != nil || got != "111 done, 110 done" {
+		t.Errorf("%s, %v", got, err)
 	}
 }

@@ -3,20 +3,26 @@ package run
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
 func (s *extentSite) prune(mode connect.Mode) ([]store.Fate, error) {
 	s.t.Helper()
-	return Prune(s.t.Context(), PruneOrder{Order: s.options(mode, "saved"), Target: s.target})
+	return prune.Run(s.t.Context(), prune.Options{Env: s.options(mode, "saved").Env(), Target: s.target})
 }
 
 // formatDecisions formats prune decisions as "100 deleted, 101 kept".
@@ -81,7 +87,7 @@ func TestPruneKeepsRequiredRanges(t *testing.T) {
 	if list, err := s.restoreFor(connect.Apply, 0); err != nil || len(list) != 7 {
 		t.Errorf("restoring the required extents: %v, %v", list, err)
 	}
-	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: PruneTask})
+	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: prune.Task})
 	if err != nil || len(runs) != 3 || runs[0].Outcome != Applied {
 		t.Errorf("recorded: %+v, %v", runs, err)
 	}
@@ -92,7 +98,7 @@ func TestPruneInterrupted(t *testing.T) {
 	s := newArchivedSite(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	ctx, cancel := context.WithCancel(t.Context())
-	order := PruneOrder{Order: s.options(connect.Apply, "saved"), Target: s.target}
+	order := prune.Options{Env: s.options(connect.Apply, "saved").Env(), Target: s.target}
 	queries := 0
 	dial := newFaultyDialer(s.hook.Dialer)
 	dial.beforeQuery = func(n int, _ mq.Question) error {
@@ -102,10 +108,10 @@ func TestPruneInterrupted(t *testing.T) {
 		return nil
 	}
 	s.hook.Dialer = dial
-	if decisions, err := Prune(ctx, order); !errors.Is(err, context.Canceled) || len(s.copyChecksums()) != 15 {
+	if decisions, err := prune.Run(ctx, order); !errors.Is(err, context.Canceled) || len(s.copyChecksums()) != 15 {
 		t.Errorf("%s, %v, after %d queries", formatDecisions(decisions), err, queries)
 	}
-	s.shift.Add(int64(DefaultLeaseDuration))
+	s.shift.Add(int64(operation.DefaultLeaseDuration))
 	decisions, err := s.prune(connect.Apply)
 	if err != nil || formatDecisions(decisions) != forExtents(100, 107, "N deleted")+", "+forExtents(108, 114, "N kept") {
 		t.Errorf("%s, %v", formatDecisions(decisions), err)
@@ -148,11 +154,83 @@ func TestPruneRefusedWithForeignLedger(t *testing.T) {
 	s.ledger = other
 	before := hashTree(t, s.storeDir)
 	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-		if decisions, err := s.prune(mode); !errors.Is(err, ErrUnbounded) || len(decisions) > 0 {
+		if decisions, err := s.prune(mode); !errors.Is(err, prune.ErrUnbounded) || len(decisions) > 0 {
 			t.Errorf("mode %d: %s, %v", mode, formatDecisions(decisions), err)
 		}
 	}
 	if hashTree(t, s.storeDir) != before {
 		t.Error("the store has changed")
 	}
+}
+
+// pointsInErrorLogOnly makes the error log the only source of the recovery points.
+func (s *extentSite) pointsInErrorLogOnly(restart, media string) {
+	s.t.Helper()
+	var b strings.Builder
+	for _, text := range []string{
+		"AMQ7467I: The oldest log file required to start queue manager QM1 is\n" + restart + ".",
+		"AMQ7468I: The oldest log file required to perform media recovery of queue\nmanager QM1 is " + media + ".",
+	} {
+		now := s.now().UTC()
+		fmt.Fprintf(&b, "%s - Process(1.1) User(mqm) Program(amqzmuc0)\n                    Host(h) Installation(Installation1)\n                    VRMF(9.1.0.0) QMgr(QM1)\n                    Time(%s)\n\n%s\n\nEXPLANATION:\nx\nACTION:\nNone.\n----- amqzmuc0.c : 1 ----------------------------------------------------------\n",
+			now.Format("01/02/2006 03:04:05 PM"), now.Format("2006-01-02T15:04:05.000Z"), text)
+	}
+	for name, text := range map[string]string{"AMQERR01.LOG": b.String(), "AMQERR02.LOG": "", "AMQERR03.LOG": ""} {
+		s.must(os.WriteFile(filepath.Join(s.manager().Data, "errors", name), []byte(text), 0o600))
+	}
+	s.change(func(m *fakemq.Manager) { m.Mute = true })
+}
+
+// Only a policy can trust the error log, and a prune has no policy.
+func TestPruneDoesNotTrustErrorLog(t *testing.T) {
+	s := newArchivedSite(t)
+	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	s.pointsInErrorLogOnly("S0000119.LOG", "S0000118.LOG")
+	snap := s.takeSnapshot()
+	if why := snap.IncompleteReason(); why != "" {
+		t.Fatalf("the points are not known: %s", why)
+	}
+	fromErrorLog := false
+	for _, f := range snap.Inventories[0].Open {
+		fromErrorLog = fromErrorLog || f.Code == finding.PointsLogged
+	}
+	if !fromErrorLog {
+		t.Fatal("the points are not those of the error log")
+	}
+	before := hashTree(t, s.storeDir)
+	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
+		decisions, err := s.prune(mode)
+		if !errors.Is(err, prune.ErrUnbounded) || !strings.Contains(err.Error(), "known only from the error log") || len(decisions) > 0 {
+			t.Errorf("mode %d: %s, %v", mode, formatDecisions(decisions), err)
+		}
+	}
+	if hashTree(t, s.storeDir) != before {
+		t.Error("the store has changed")
+	}
+}
+
+// After an upgrade MQ may start to report the log's start time. It is still the same log,
+// so earlier copies are pruned as before.
+func TestPruneAfterMQUpgrade(t *testing.T) {
+	s := newArchivedSite(t)
+	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	s.change(func(m *fakemq.Manager) { m.Begun = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
+	dry, err := s.prune(connect.Plan)
+	if want := forExtents(100, 107, "N eligible") + ", " + forExtents(108, 114, "N kept"); err != nil || formatDecisions(dry) != want {
+		t.Errorf("%s, %v\nwant %s", formatDecisions(dry), err, want)
+	}
+	// New copies record the start time; the older ones do not.
+	s.must(s.host.Advance("QM1", 6))
+	s.change(func(m *fakemq.Manager) { m.Restart, m.Media = 119, 110 })
+	s.shift.Add(int64(time.Hour))
+	s.checkActions(s.apply("fast-startup"), forExtents(115, 118, "archive N done", "delete N done"))
+	decisions, err := s.prune(connect.Apply)
+	if want := forExtents(100, 109, "N deleted") + ", " + forExtents(110, 118, "N kept"); err != nil || formatDecisions(decisions) != want {
+		t.Errorf("%s, %v\nwant %s", formatDecisions(decisions), err, want)
+	}
+	list, err := s.restoreFor(connect.Apply, 0)
+	if err != nil || len(list) != 9 || !strings.Contains(formatRestored(list), "110 done") || strings.Contains(formatRestored(list), "failed") {
+		t.Errorf("%s, %v", formatRestored(list), err)
+	}
+
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -21,13 +22,13 @@ import (
 
 // restoreFor restores the named extents or, without names, those that one kind of
 // recovery requires.
-func (s *extentSite) restoreFor(mode connect.Mode, kind recovery.NeedKind, names ...string) ([]Restored, error) {
+func (s *extentSite) restoreFor(mode connect.Mode, kind recovery.NeedKind, names ...string) ([]restore.Result, error) {
 	s.t.Helper()
-	return Restore(s.t.Context(), RestoreOrder{Order: s.options(mode, "saved"), Target: s.target, Needed: len(names) == 0, For: kind, Segments: names})
+	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "saved").Env(), Target: s.target, Needed: len(names) == 0, For: kind, Segments: names})
 }
 
 // formatRestored formats results as "107 done, 106 failed".
-func formatRestored(list []Restored) string {
+func formatRestored(list []restore.Result) string {
 	var parts []string
 	for _, result := range list {
 		parts = append(parts, strings.TrimLeft(result.Segment.Name[1:8], "0")+" "+string(result.State))
@@ -216,11 +217,7 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 	s.hook.read = nil
 
 	// A crashed restore leaves a temporary file and an unfinished record.
-	dead := &restorer{runner: newRunner(s.options(connect.Plan, "saved"))}
-	dead.opts = RestoreOrder{Order: dead.Order, Target: s.target, Segments: []string{mq.ExtentName(114)}}
-	seen, wanted, _, err := dead.selectSegments(t.Context())
-	s.must(err)
-	s.must(s.ledger.Begin(t.Context(), dead.newRecord(wanted, []Restored{dead.plannedResult(seen, wanted[0])})))
+	crashedID := s.leaveUnfinishedRestore()
 	tempFile := filepath.Join(s.logDir, ".mqhk-restore-"+mq.ExtentName(114))
 	s.must(os.WriteFile(tempFile, make([]byte, 5000), 0o600))
 	s.checkActions(s.apply("fast-startup"), "") // runs ignore the file
@@ -231,7 +228,7 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 	if _, err := os.Stat(tempFile); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the temporary file still exists: %v", err)
 	}
-	rec, err := s.ledger.Run(t.Context(), dead.ID)
+	rec, err := s.ledger.Run(t.Context(), crashedID)
 	if err != nil || rec.Run.Outcome != Interrupted {
 		t.Errorf("%+v, %v", rec.Run, err)
 	}
@@ -351,5 +348,20 @@ func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
 			t.Errorf("%s: %+v, %v", ended, list, err)
 		}
 		s.must(os.Remove(s.path(114)))
+	}
+}
+
+func TestRestoreDryRunShowsPaths(t *testing.T) {
+	s := newExtentSite(t, mediaOldest())
+	s.apply("fast-startup")
+	list, err := restore.Run(t.Context(), restore.Options{Env: s.options(connect.Plan, "fast-startup").Env(), Target: s.target, Needed: true, For: recovery.Media})
+	s.must(err)
+	if len(list) != 7 {
+		t.Fatalf("%d results, want 7: %+v", len(list), list)
+	}
+	for _, result := range list {
+		if result.State != plugins.Planned || result.Path != mq.JoinPath(s.logDir, result.Segment.Name) || result.Copy.Store != "vault" || len(result.Copy.SHA256) != 64 {
+			t.Errorf("%+v", result)
+		}
 	}
 }

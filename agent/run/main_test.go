@@ -1,10 +1,24 @@
 package run
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // TestMain lets the test binary also act as the fake MQ commands and as a plugin.
@@ -15,4 +29,95 @@ func TestMain(m *testing.M) {
 		defer fakemq.Prepare()()
 	}
 	m.Run()
+}
+
+// skipSequentialIfShort skips a test of many consecutive runs under -short, which
+// the race step uses. Other tests cover concurrent targets and lease renewal.
+func skipSequentialIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("many consecutive runs")
+	}
+}
+
+// skipProcessesIfShort skips a test that starts many processes under -short, which the
+// race step uses. The race detector makes them slow and finds nothing in them.
+func skipProcessesIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+}
+
+// hashTree hashes the names, modes, times and contents of everything in a directory.
+func hashTree(t *testing.T, dir string) string {
+	t.Helper()
+	sum := sha256.New()
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := d.Info()
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(sum, "%s %s %s\n", path, info.Mode(), info.ModTime())
+		if !d.Type().IsRegular() {
+			return nil
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		_, err = io.Copy(sum, f)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
+func hasFinding(t record.Target, code finding.Code) bool {
+	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == code })
+}
+
+// findingText returns the text of the first finding with a code, or "".
+func findingText(t record.Target, code finding.Code) string {
+	for _, f := range t.Findings {
+		if f.Code == code {
+			return f.Text
+		}
+	}
+	return ""
+}
+
+// allMessages joins the error, findings and evidence of a record.
+func allMessages(t record.Target) string {
+	lines := []string{t.Error}
+	for _, f := range t.Findings {
+		lines = append(lines, string(f.Code)+": "+f.Text)
+	}
+	for _, a := range t.Actions {
+		lines = append(lines, a.Evidence)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func testJob() job {
+	return job{
+		target: mq.Target{Name: "ORDERS", Platform: mq.IBMi},
+		policy: policies.Policy{Name: "conservative"},
+		task:   policies.Task{Name: "receivers", Plugin: "journal", Strategy: recovery.Conservative},
+	}
+}
+
+func noConstraints(mq.Target) []Binding { return nil }
+
+func constraintsOrNone(constraints func(mq.Target) []Binding) func(mq.Target) []Binding {
+	if constraints == nil {
+		return noConstraints
+	}
+	return constraints
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -41,9 +43,13 @@ type fakePlugin struct {
 func (k fakePlugin) Describe() plugins.Description {
 	return plugins.Description{Name: "keeper", Version: "1", Actions: []plugins.Kind{plugins.KindDelete}, Schema: schema.Schema{Fields: []schema.Field{{Name: "least", Kind: schema.Int}}}}
 }
+
 func (fakePlugin) SHA256() string { return "00" }
+
 func (fakePlugin) Confirms() bool { return false }
+
 func (fakePlugin) Performs() bool { return false }
+
 func (fakePlugin) Confirm(context.Context, plugins.Action, mq.Asker, func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("not implemented")
 }
@@ -51,6 +57,7 @@ func (fakePlugin) Confirm(context.Context, plugins.Action, mq.Asker, func(string
 func (fakePlugin) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
 	return plugins.Result{}, errors.New("not implemented")
 }
+
 func (fakePlugin) Stop() error { return nil }
 
 func (k fakePlugin) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
@@ -323,28 +330,107 @@ func TestPlanErrors(t *testing.T) {
 	})
 }
 
-// The chart of a long chain shows its ends, its recovery points and the cut, and counts
-// the hidden segments.
-func TestTimelineOfALongChain(t *testing.T) {
-	const n = 1000
-	inventory := recovery.Inventory{QueueManager: "QM", Needs: []recovery.Need{{Kind: recovery.Media, From: 400}, {Kind: recovery.Restart, From: 900}}}
-	for i := range n {
-		state := recovery.Saved
-		if i == n-1 {
-			state = recovery.Current
+// noLogPlugin returns plans that cover no log.
+type noLogPlugin struct{ fakePlugin }
+
+func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Asker, _ func(string)) (plugins.Plan, error) {
+	return plugins.Plan{Decision: recovery.Decision{Promise: request.Promise}}, nil
+}
+
+func TestRecordSetsNoLog(t *testing.T) {
+	k := newFakeStarter()
+	o := transcriptOptions(t, policyWithPlugins("a", "b"), k)
+	o.Plugins = namedStarter{k, map[string]Plugin{"b": noLogPlugin{k.fakePlugin}}}
+	rec, err := Plan(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, target := range rec.Targets {
+		if target.NoLog != (target.Plugin == "b") {
+			t.Errorf("task %s: %v", target.Task, target.NoLog)
 		}
-		inventory.Segments = append(inventory.Segments, recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint(i)}, From: recovery.Position(i + 1), To: recovery.Position(i + 1), State: state})
 	}
-	chart, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.Promise{Strategy: recovery.Conservative}).Managers[0])
-	if !ok || len(chart.Points)+chart.Hidden != n || len(chart.Points) > maxChartSegments {
-		t.Fatalf("%d points, %d hidden", len(chart.Points), chart.Hidden)
-	}
-	if got := chart.Points[chart.Cut].Name; got != "399" {
-		t.Errorf("cut at %s, want 399", got)
-	}
-	for i, want := range []string{"399", "899"} {
-		if got := chart.Points[chart.Marks[i].Point].Name; got != want {
-			t.Errorf("mark %d at %s, want %s", i, got, want)
+}
+
+// planStartMinutes plans with plugins that take a minute per task and then fail. It
+// returns, by plugin, the minutes at which the calls started.
+func planStartMinutes(t *testing.T, o Order, failure error, names ...string) map[string][]int {
+	t.Helper()
+	minutes := map[string][]int{}
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		k, start := newFakeStarter(), time.Now()
+		slow := namedStarter{k, map[string]Plugin{}}
+		for _, name := range names {
+			slow.plugins[name] = failingPlugin{fakePlugin: k.fakePlugin, plan: func() error {
+				mu.Lock()
+				minutes[name] = append(minutes[name], int(time.Since(start).Minutes()))
+				mu.Unlock()
+				time.Sleep(time.Minute)
+				return failure
+			}}
 		}
+		o.Plugins = slow
+		if _, err := Plan(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+	})
+	return minutes
+}
+
+// On one target, each plugin plans one task at a time and three plugins run in parallel.
+func TestPluginsPlanInParallel(t *testing.T) {
+	again := func(names ...string) string {
+		return strings.Replace(policyWithPlugins(names...), `"many"`, `"more"`, 1)
+	}
+	errPlan := errors.New("no")
+	for name, c := range map[string]struct {
+		text       string
+		sequential bool
+		failure    error
+		want       map[string][]int
+	}{
+		"one plugin":   {policyWithPlugins("a"), false, errPlan, map[string][]int{"a": {0, 1}}},
+		"four":         {policyWithPlugins("a", "b", "c", "d"), false, errPlan, map[string][]int{"a": {0, 1}, "b": {0, 1}, "c": {0, 1}, "d": {2, 3}}},
+		"two policies": {policyWithPlugins("a", "b") + again("a"), false, errPlan, map[string][]int{"a": {0, 1, 2, 3}, "b": {0, 1}}},
+		"sequential":   {policyWithPlugins("a", "b") + again("a"), true, errPlan, map[string][]int{"a": {0, 1, 4, 5}, "b": {2, 3}}},
+		"one that hangs": {
+			policyWithPlugins("a") + again("a"), false, &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", After: time.Minute},
+			map[string][]int{"a": {0, 1}},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := transcriptOptions(t, c.text, newFakeStarter())
+			o.InTurn = c.sequential
+			if got := planStartMinutes(t, o, c.failure, "a", "b", "c", "d"); !maps.EqualFunc(got, c.want, slices.Equal) {
+				t.Errorf("calls began at minutes %v, want %v", got, c.want)
+			}
+		})
+	}
+}
+
+// journalStarter starts the journal plugin under any name.
+type journalStarter struct{ inProcessStarter }
+
+func (j journalStarter) Start(ctx context.Context, _ string) (Plugin, error) {
+	return j.inProcessStarter.Start(ctx, "journal")
+}
+
+func TestParallelPlanningMatchesSequential(t *testing.T) {
+	s := newReadySite(t)
+	s.policyText += policyWithPlugins("a", "b", "c")
+	s.run(connect.Plan, "unsaved") // gives both runs the same history
+	var targets [2][]record.Target
+	for i := range targets {
+		o := s.options(connect.Plan, "many")
+		o.ID, o.Plugins, o.InTurn = fmt.Sprint("lanes-", i), journalStarter{}, i == 0
+		rec, err := Run(t.Context(), o)
+		if err != nil || rec.Run.Outcome != Planned || len(rec.Targets) != 6 {
+			t.Fatalf("%s, %v: %q", rec.Run.Outcome, err, resultsByPlugin(rec))
+		}
+		targets[i] = rec.Targets
+	}
+	if diff := cmp.Diff(targets[0], targets[1]); diff != "" {
+		t.Error(diff)
 	}
 }

@@ -2,10 +2,12 @@ package run
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -14,20 +16,62 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+func (r *runner) newRunRecord(mode connect.Mode) record.Record {
+	modeName := "plan"
+	if mode == connect.Apply {
+		modeName = "apply"
+	}
+	return record.Record{Schema: record.Schema, DryRun: mode != connect.Apply, Targets: []record.Target{}, Run: record.Run{
+		ID: r.ID, Mode: modeName, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
+		Simulated: r.Simulated, Key: r.Key, Late: r.Late, Plugins: []record.Plugin{},
+	}}
+}
+
+func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
+	rec.Run.Plugins = r.pluginRecords()
+	rec.Run.Finished = r.Now().Format(time.RFC3339)
+	summarize(rec)
+	if rec.Run.Outcome == LeftAlone {
+		for _, s := range rec.Run.Skipped {
+			if !s.Fired {
+				return
+			}
+		}
+	}
+	if ctx.Err() != nil {
+		rec.Run.Outcome = Interrupted
+	}
+}
+
+// taskOutcome returns the outcome of one task on one target.
+func taskOutcome(t record.Target, isDryRun bool) string {
+	if t.Error != "" {
+		return Failed
+	}
+	if isDryRun {
+		return Planned
+	}
+	for _, a := range t.Actions {
+		if a.Outcome != string(plugins.Done) && !t.Withheld(a) {
+			return InPart
+		}
+	}
+	if hasCriticalFinding(t) {
+		return InPart
+	}
+	return Applied
+}
+
 // newTargetRecord returns the record of a job that has not been planned yet.
 func (r *runner) newTargetRecord(j job) record.Target {
 	return record.Target{
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
 		Plugin: j.task.Plugin, Strategy: j.task.Strategy.String(), Allow: j.task.OwnAllow().Words(),
-		Recovery: record.Recovery{Needs: []record.Point{}, Promise: guaranteeRecord(effectiveStrategy(j)), Outlook: unknownOutlook()},
+		Recovery: record.Recovery{Needs: []record.Point{}, Promise: guaranteeRecord(effectiveStrategy(j)), Outlook: outlookRecord(recovery.Outlook{})},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
 	}
-}
-
-func unknownOutlook() record.Outlook {
-	return outlookRecord(recovery.Outlook{})
 }
 
 // failedRecord returns the record of a job that could not be planned.
@@ -240,23 +284,14 @@ func summarize(rec *record.Record) {
 	rank := map[string]int{LeftAlone: 0, Planned: 1, Applied: 1, InPart: 2, Failed: 3}
 	rec.Run.Outcome = LeftAlone
 	for _, t := range rec.Targets {
-		addTotals(&rec.Totals, t.Totals)
+		rec.Totals.Add(t.Totals)
 		if outcome := taskOutcome(t, rec.DryRun); rank[outcome] > rank[rec.Run.Outcome] {
 			rec.Run.Outcome = outcome
 		}
 	}
 }
 
-func addTotals(sum *record.Totals, t record.Totals) {
-	sum.Segments += t.Segments
-	sum.Delete += t.Delete
-	sum.Archive += t.Archive
-	sum.Keep += t.Keep
-	sum.Hold += t.Hold
-	sum.Archived += t.Archived
-	sum.Lost += t.Lost
-	sum.BytesFreed += t.BytesFreed
-	sum.BytesKept += t.BytesKept
-	sum.Waiting += t.Waiting
-	sum.BytesWaiting += t.BytesWaiting
+func hasCriticalFinding(t record.Target) bool {
+	worst, ok := finding.Worst(t.Findings)
+	return ok && worst == finding.Critical
 }

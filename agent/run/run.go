@@ -5,41 +5,86 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/planfile"
 )
 
-// ErrNoLedger means that an operation that must be recorded has no ledger.
-var ErrNoLedger = errors.New("a ledger is required")
-
-// The outcomes of a run, and of a task on a target.
+// The outcomes of a run, and of a task on a target. Package operation describes them.
 const (
-	Planned     = "planned"                              // a dry run completed
-	Applied     = "done"                                 // all actions succeeded
-	InPart      = /*rename:InPart:Partial*/ "partial"    // some did not, or a finding is critical
-	Failed      = "failed"                               // a plugin or a connection failed
-	Interrupted = "interrupted"                          // by a signal or a timeout
-	LeftAlone   = /*rename:LeftAlone:Skipped*/ "skipped" // all tasks were locked by other agents
+	Planned     = operation.Planned
+	Applied     = operation.Applied
+	InPart      = /*rename:InPart:Partial*/ operation.Partial
+	Failed      = operation.Failed
+	Interrupted = operation.Interrupted
+	LeftAlone   = /*rename:LeftAlone:Skipped*/ operation.Skipped
 )
+
+// runner holds the state of one run.
+type runner struct {
+	Order
+	isRecorded bool // snapshots are stored in the ledger
+	isSaving   bool // plans are collected in toSave
+	mu         sync.Mutex
+	started    map[string]*runningPlugin
+	// startErrors and timeouts are by plugin name.
+	startErrors map[string]*PluginError
+	timeouts    map[string]int
+	toSave      []planfile.Task
+	// lockedUntil holds, by target, when another agent's lease expires.
+	lockedUntil map[string]string
+	reverted    map[string]bool // targets whose log this run found reverted
+	consumeOnce sync.Once       // see consumeSavedPlan
+	consumeErr  error
+
+	ledgerCheck operation.LedgerCheck
+}
+
+func newRunner(opts Order) *runner {
+	return &runner{Order: opts, started: make(map[string]*runningPlugin), startErrors: make(map[string]*PluginError), timeouts: make(map[string]int), lockedUntil: make(map[string]string), reverted: make(map[string]bool)}
+}
+
+// Plan plans every task on every target that it matches. It changes nothing and does not
+// write to the ledger.
+//
+// If a plugin fails or cannot be started, its targets have the error in the record and
+// the others are still planned. The error is [ErrNoConstraints], [ErrNoTarget], a
+// [*ConfigError] or the context's, or joins one [*PluginError] per plugin if none is
+// usable.
+func Plan(ctx context.Context, opts Order) (record.Record, error) {
+	r := newRunner(opts)
+	defer r.stopPlugins()
+	return r.plan(ctx)
+}
+
+func (r *runner) plan(ctx context.Context) (record.Record, error) {
+	rec := r.newRunRecord(connect.Plan)
+	jobs, err := r.prepareJobs(ctx)
+	if err != nil {
+		return rec, err
+	}
+	rec.Targets = r.forEachTarget(ctx, jobs, r.planTarget)
+	r.finishRunRecord(ctx, &rec)
+	return rec, cmp.Or(ctx.Err(), errIfNoUsablePlugin(jobs))
+}
 
 // Run performs a dry run or an apply, depending on the gate's mode, and records it in the
 // ledger. Tasks that another agent has locked are recorded as skipped.
 //
-// The error is [ErrNoConstraints], [ErrNoTarget], [session.ErrNoLedger], a
+// The error is [ErrNoConstraints], [ErrNoTarget], [operation.ErrNoLedger], a
 // [*ConfigError], a [*planfile.RejectedError] or a ledger error, such as
 // [ledger.ErrTaken] for a saved plan that was already applied. With the context's error,
 // the record shows what was done so far. If no plugin is usable, the error joins one
 // [*PluginError] per plugin.
 func Run(ctx context.Context, opts Order) (record.Record, error) {
 	if opts.Ledger == nil {
-		return record.Record{}, ErrNoLedger
+		return record.Record{}, operation.ErrNoLedger
 	}
-	opts.Lease = cmp.Or(opts.Lease, DefaultLeaseDuration)
-	opts.By = cmp.Or(opts.By, opts.Host, "mqhk")
 	r := newRunner(opts)
 	r.isRecorded = true
 	defer r.stopPlugins()
@@ -68,7 +113,7 @@ func Run(ctx context.Context, opts Order) (record.Record, error) {
 			err = nil
 		}
 	}
-	for i, c := range leases {
+	for i, lease := range leases {
 		outcome := Failed
 		if err == nil {
 			outcome = taskOutcome(rec.Targets[i], rec.DryRun)
@@ -79,7 +124,7 @@ func Run(ctx context.Context, opts Order) (record.Record, error) {
 		if jobs[i].pluginErr != nil { // nothing was attempted, so the scheduled run can be retried
 			outcome = Interrupted
 		}
-		r.ReleaseLease(ctx, c, outcome)
+		r.Env().ReleaseLease(ctx, lease, outcome)
 	}
 	if err != nil {
 		return rec, fmt.Errorf("recording the run: %w", err)
@@ -87,40 +132,36 @@ func Run(ctx context.Context, opts Order) (record.Record, error) {
 	return rec, cmp.Or(ctx.Err(), errIfNoUsablePlugin(jobs))
 }
 
-func (r *runner) newRunRecord(mode connect.Mode) record.Record {
-	modeName := "plan"
-	if mode == connect.Apply {
-		modeName = "apply"
+// prepareJobs returns the run's jobs with their plugins started and their configuration
+// checked. A job whose plugin is unusable has pluginErr set. For a saved plan that is an
+// error, because the plan can be applied only once.
+func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
+	if r.Binds == nil {
+		return nil, ErrNoConstraints
 	}
-	return record.Record{Schema: record.Schema, DryRun: mode != connect.Apply, Targets: []record.Target{}, Run: record.Run{
-		ID: r.ID, Mode: modeName, Host: r.Host, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
-		Simulated: r.Simulated, Key: r.Key, Late: r.Late, Plugins: []record.Plugin{},
-	}}
-}
-
-func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
-	rec.Run.Plugins = r.pluginRecords()
-	rec.Run.Finished = r.Now().Format(time.RFC3339)
-	summarize(rec)
-	if rec.Run.Outcome == LeftAlone {
-		for _, s := range rec.Run.Skipped {
-			if !s.Fired {
-				return
-			}
-		}
+	jobs, err := r.selectSavedJobs(r.jobs())
+	if err != nil {
+		return nil, err
 	}
-	if ctx.Err() != nil {
-		rec.Run.Outcome = Interrupted
+	if len(jobs) == 0 {
+		return nil, noTargetError(r.Targets)
 	}
+	if err := r.configureJobs(ctx, jobs); err != nil {
+		return nil, err
+	}
+	if r.Kept != nil {
+		return jobs, errors.Join(pluginErrors(jobs)...)
+	}
+	return jobs, nil
 }
 
 // lockJobs acquires a lease for each job, and records as skipped those that are locked or
 // have already run.
-func (r *runner) lockJobs(ctx context.Context, jobs []job, rec *record.Record) ([]job, []*Lease, error) {
+func (r *runner) lockJobs(ctx context.Context, jobs []job, rec *record.Record) ([]job, []*operation.Lease, error) {
 	var locked []job
-	var leases []*Lease
+	var leases []*operation.Lease
 	for _, j := range jobs {
-		c, err := r.AcquireLease(ctx, ledger.Firing{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key})
+		lease, err := r.Env().AcquireLease(ctx, ledger.Firing{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key})
 		var held *ledger.Held
 		switch {
 		case errors.As(err, &held):
@@ -130,8 +171,8 @@ func (r *runner) lockJobs(ctx context.Context, jobs []job, rec *record.Record) (
 		case err != nil:
 			return locked, leases, err
 		default:
-			j.lease = c
-			locked, leases = append(locked, j), append(leases, c)
+			j.lease = lease
+			locked, leases = append(locked, j), append(leases, lease)
 		}
 	}
 	return locked, leases, nil
@@ -140,20 +181,36 @@ func (r *runner) lockJobs(ctx context.Context, jobs []job, rec *record.Record) (
 // skipLockedTargets records as skipped the jobs whose target was locked by another agent,
 // and releases their leases so that the scheduled run can be retried. It returns the
 // other jobs and their leases.
-func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, leases []*Lease, rec *record.Record) ([]job, []*Lease) {
+func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, leases []*operation.Lease, rec *record.Record) ([]job, []*operation.Lease) {
 	var targets []record.Target
 	var rest []job
-	var restLeases []*Lease
+	var restLeases []*operation.Lease
 	for i, t := range rec.Targets {
 		if t.Failure != FailedLocked {
 			targets, rest, restLeases = append(targets, t), append(rest, jobs[i]), append(restLeases, leases[i])
 			continue
 		}
 		rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: t.Name, Task: jobs[i].name(), Why: t.Error, Until: r.lockedUntil[t.Name]})
-		r.ReleaseLease(ctx, leases[i], Interrupted)
+		r.Env().ReleaseLease(ctx, leases[i], Interrupted)
 	}
 	rec.Targets = append([]record.Target{}, targets...)
 	return rest, restLeases
+}
+
+// forEachTarget calls do with the jobs of each target, several targets at a time, and
+// returns one result per job.
+func (r *runner) forEachTarget(ctx context.Context, jobs []job, do func(context.Context, []job, []record.Target)) []record.Target {
+	type span struct{ from, to int }
+	var targets []span
+	for i, j := range jobs {
+		if i == 0 || j.target.String() != jobs[i-1].target.String() {
+			targets = append(targets, span{from: i})
+		}
+		targets[len(targets)-1].to = i + 1
+	}
+	results := make([]record.Target, len(jobs))
+	forEachParallel(maxParallelTargets, targets, func(s span) { do(ctx, jobs[s.from:s.to], results[s.from:s.to]) })
+	return results
 }
 
 // runTarget plans or applies the jobs of one target. Applies run sequentially.
@@ -170,21 +227,27 @@ func (r *runner) runTarget(ctx context.Context, jobs []job, out []record.Target)
 	}
 }
 
-// taskOutcome returns the outcome of one task on one target.
-func taskOutcome(t record.Target, isDryRun bool) string {
-	if t.Error != "" {
-		return Failed
+// Concurrency limits of a run.
+const (
+	// maxParallelTargets is the number of targets processed at the same time.
+	maxParallelTargets = 8
+	// maxParallelPlugins is the number of plugins that plan for one target at the same
+	// time. Each holds its own copy of the observed data, which is large for a
+	// queue-sharing group.
+	maxParallelPlugins = 3
+)
+
+// forEachParallel calls do for each item in order, with at most limit calls at a time,
+// and waits for all of them.
+func forEachParallel[T any](limit int, items []T, do func(T)) {
+	slots := make(chan struct{}, limit)
+	var wg sync.WaitGroup
+	for _, item := range items {
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			do(item)
+		})
 	}
-	if isDryRun {
-		return Planned
-	}
-	for _, a := range t.Actions {
-		if a.Outcome != string(plugins.Done) && !t.Withheld(a) {
-			return InPart
-		}
-	}
-	if hasCriticalFinding(t) {
-		return InPart
-	}
-	return Applied
+	wg.Wait()
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -299,11 +300,11 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 	if err != nil {
 		return nil, err
 	}
-	results, err := run.Prune(ctx, run.PruneOrder{Order: options, Target: target, Store: request.Store})
+	results, err := prune.Run(ctx, prune.Options{Env: options.Env(), Target: target, Store: request.Store})
 	if request.Apply && !errors.As(err, new(*ledger.Held)) {
 		s.recordResult(ctx, "archive prune", target.Name, err)
 	}
-	if errors.Is(err, run.ErrUnbounded) {
+	if errors.Is(err, prune.ErrUnbounded) {
 		return nil, &Error{Critical, err}
 	}
 	decisions := []PruneDecision{}

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 )
 
@@ -210,7 +210,7 @@ func needsAcceptance(ctx context.Context, l *ledger.Ledger, stores map[string]st
 	if err != nil {
 		return false, err
 	}
-	unknownRuns, err := run.Strangers(ctx, l, stores, "")
+	unknownRuns, err := operation.UnknownRuns(ctx, l, stores, "")
 	return len(unknownRuns) > 0, err
 }
 

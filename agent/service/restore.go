@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -48,7 +48,7 @@ func (r RestoreRequest) validate() error {
 // Restore copies segments from the stores back to the target and places a hold on
 // them. It works even if the ledger is damaged or unrelated parts of the
 // configuration are invalid. It may return results together with an error.
-func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]run.Restored, error) {
+func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restore.Result, error) {
 	if err := request.validate(); err != nil {
 		return nil, err
 	}
@@ -61,8 +61,8 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]run.Re
 	if err != nil {
 		return nil, err
 	}
-	results, err := run.Restore(ctx, options)
-	if errors.Is(err, run.ErrNoCopy) || errors.Is(err, run.ErrNoRange) {
+	results, err := restore.Run(ctx, options)
+	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
 		return results, invalid(err)
 	}
 	if !request.DryRun {
@@ -77,8 +77,8 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]run.Re
 
 // restoreOptions resolves a request and attaches the ledger: read-only in a dry run,
 // or if it cannot be written.
-func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (run.RestoreOrder, error) {
-	options := run.RestoreOrder{Needed: request.Needed || request.For != "", For: recovery.ParseNeedKind(request.For), Store: request.Store}
+func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (restore.Options, error) {
+	options := restore.Options{Needed: request.Needed || request.For != "", For: recovery.ParseNeedKind(request.For), Store: request.Store}
 	var err error
 	if options.Target, err = s.targets.single(request.Target); err != nil {
 		return options, err
@@ -119,13 +119,14 @@ func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (r
 		l = s.openOptionalLedger(ctx)
 	}
 	s.attach(l)
-	options.Order, err = s.runOptions(mode)
+	runOptions, err := s.runOptions(mode)
+	options.Env = runOptions.Env()
 	return options, err
 }
 
 // firstRestoreFailure returns an error for the first segment that could not be
 // restored, or nil.
-func firstRestoreFailure(results []run.Restored) error {
+func firstRestoreFailure(results []restore.Result) error {
 	for _, r := range results {
 		if r.State == plugins.Failed {
 			return fmt.Errorf("%s: %s", r.Name(), r.Evidence)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect/replay"
+	"github.com/mqhk/mqhk/agent/run/planfile"
 
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/connect"
@@ -69,7 +70,7 @@ func (s *Service) planAndSave(ctx context.Context, options run.Order, file strin
 	case err != nil:
 		return result, classifyRunError(err)
 	}
-	if err := run.WriteKept(file, plan); err != nil {
+	if err := planfile.Write(file, plan); err != nil {
 		return result, failed(err)
 	}
 	s.Log.Info("the plan was written", "file", file, "id", plan.ID)
@@ -128,7 +129,7 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 
 // prepare validates r and reads its saved plan, if any. Policies and targets default
 // to those of the saved plan.
-func (r *RunRequest) prepare() (*run.Kept, error) {
+func (r *RunRequest) prepare() (*planfile.Plan, error) {
 	switch {
 	case r.Lease != 0 && r.Lease < time.Second:
 		return nil, invalidf("--lease %s is less than 1s", r.Lease)
@@ -137,7 +138,7 @@ func (r *RunRequest) prepare() (*run.Kept, error) {
 	case r.PlanFile == "":
 		return nil, nil
 	}
-	plan, err := run.ReadKept(r.PlanFile)
+	plan, err := planfile.Read(r.PlanFile)
 	if err != nil {
 		return nil, failed(err)
 	}

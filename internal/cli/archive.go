@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -261,7 +261,7 @@ type restoredRow struct {
 	name string
 }
 
-func (a *app) showRestored(list []run.Restored) error {
+func (a *app) showRestored(list []restore.Result) error {
 	rows := make([]restoredRow, len(list))
 	for i, one := range list {
 		rows[i] = restoredRow{
@@ -300,7 +300,7 @@ func restoredText(rows []restoredRow) string {
 }
 
 // restoreStatus gives the exit status of a restore.
-func restoreStatus(list []run.Restored) error {
+func restoreStatus(list []restore.Result) error {
 	done, open := false, false
 	for _, one := range list {
 		done = done || one.State == plugins.Done

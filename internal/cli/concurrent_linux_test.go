@@ -15,7 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
@@ -71,7 +71,7 @@ func TestTwoAppliesAtOnce(t *testing.T) {
 	book, err := ledger.Open(t.Context(), k.path("state", service.LedgerDirName), ledger.Options{})
 	k.must(err)
 	defer book.Close()
-	_, err = book.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: run.ApplyTask, Run: "other", By: "a test", For: time.Hour})
+	_, err = book.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: operation.ApplyTask, Run: "other", By: "a test", For: time.Hour})
 	k.must(err)
 	if outcome, said := k.ended(k.start(k.apply("--format", "json")...)); outcome != "refused" || !saysWho.MatchString(said) {
 		t.Errorf("apply while the lease is held: %q, %q", outcome, said)

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -229,7 +229,7 @@ func (s *site) runOutOn(target, task string) {
 	clock := func() time.Time { return time.Now().Add(time.Hour) }
 	l, err := ledger.Open(s.t.Context(), s.path("state", service.LedgerDirName), ledger.Options{Clock: clock})
 	s.must(err)
-	for _, task := range []string{task, run.ApplyTask} {
+	for _, task := range []string{task, operation.ApplyTask} {
 		lease, err := l.Claim(s.t.Context(), ledger.Firing{Target: target, Task: task, Run: later, By: "a test", For: time.Second})
 		s.must(err)
 		s.must(lease.Release(s.t.Context(), "nothing done"))

@@ -1,0 +1,270 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Timeouts for actions that do not specify one.
+const (
+	commandTimeout = 10 * time.Minute
+	archiveTimeout = operation.CopyTimeout
+	deleteTimeout  = 2 * time.Minute
+)
+
+// perform runs the actions of one round in dependency order. An action is skipped if one
+// of its dependencies did not succeed. Archives come first, so that one snapshot covers
+// many copies; then deletes, in batches; then commands.
+//
+// An error ends the round and skips the remaining actions. It is a *StopError or comes
+// from the context or the ledger.
+func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
+	pending := actions
+	for progressed := true; progressed && len(pending) > 0; {
+		progressed = false
+		for _, step := range []func(context.Context, []plugins.Action) ([]plugins.Action, bool, error){
+			a.performArchives, a.performDeletes, a.performOthers,
+		} {
+			remaining, ran, err := step(ctx, pending)
+			if pending, progressed = remaining, progressed || ran; err != nil {
+				a.skipRemaining(pending, err.Error())
+				return err
+			}
+		}
+	}
+	a.skipRemaining(pending, "what it waits for was not done")
+	return nil
+}
+
+// performArchives runs the ready actions other than deletes, commands and custom actions,
+// and returns the remaining ones.
+func (a *applier) performArchives(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+	return a.performReady(ctx, pending, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom)
+}
+
+// performOthers runs all ready actions except deletes. It runs after the deletes because
+// confirming a command, such as recording media images, can take an hour while the disk
+// fills up.
+func (a *applier) performOthers(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+	return a.performReady(ctx, pending, plugins.KindDelete)
+}
+
+// performReady runs the ready actions in plan order, except those of the deferred kinds,
+// and returns the remaining ones. Files are archived in parallel.
+func (a *applier) performReady(ctx context.Context, pending []plugins.Action, deferred ...plugins.Kind) (remaining []plugins.Action, progressed bool, err error) {
+	var parallel []plugins.Action // archives to run at the same time
+	from := 0                     // start of the actions added to remaining since the last archives ran
+	for i, action := range pending {
+		if ready, why := a.isReady(action); !ready || slices.Contains(deferred, action.Kind) {
+			if why == "" {
+				remaining = append(remaining, action)
+				continue
+			}
+			a.setResult(action, plugins.Skipped, why)
+			progressed = true
+			continue
+		}
+		if ctx.Err() != nil {
+			return slices.Concat(remaining, parallel, pending[i:]), progressed, context.Cause(ctx)
+		}
+		progressed = true
+		if a.canRunInParallel(action) {
+			if parallel = append(parallel, action); len(parallel) < maxParallelArchives {
+				continue
+			}
+			if err, parallel = a.archiveParallel(ctx, parallel), nil; err == nil {
+				remaining, err = a.performDependents(ctx, remaining, from)
+			}
+			from = len(remaining)
+		} else {
+			err = a.performOne(ctx, action)
+		}
+		if err != nil {
+			return slices.Concat(remaining, parallel, pending[i+1:]), progressed, err
+		}
+	}
+	return remaining, progressed, a.archiveParallel(ctx, parallel)
+}
+
+// performDependents runs the actions, other than deletes, that were waiting for the
+// archives just made, and returns the remaining ones. The oldest extents are thus marked
+// as archived, and their space can be reused, before newer ones are copied.
+func (a *applier) performDependents(ctx context.Context, remaining []plugins.Action, from int) ([]plugins.Action, error) {
+	waiting := remaining[:from]
+	for i, action := range remaining[from:] {
+		if ready, _ := a.isReady(action); !ready || action.Kind == plugins.KindDelete || ctx.Err() != nil {
+			waiting = append(waiting, action)
+			continue
+		}
+		if err := a.performOne(ctx, action); err != nil {
+			return append(waiting, remaining[from+i+1:]...), err
+		}
+	}
+	return waiting, nil
+}
+
+// isReady reports whether all dependencies of an action succeeded. If one has not and
+// never will, why describes it.
+func (a *applier) isReady(action plugins.Action) (ready bool, why string) {
+	ready = true
+	for _, id := range action.After {
+		switch result, ended := a.results[id]; {
+		case !ended:
+			ready = false
+		case result.State != plugins.Done:
+			return false, fmt.Sprintf("it depends on %s, whose outcome is %s", id, result.State)
+		}
+	}
+	return ready, ""
+}
+
+// performOne runs a single action other than a delete. It records the intent before and
+// the result afterwards.
+func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
+	if action.Kind == plugins.KindAlert {
+		a.Log.Warn("alert", "target", a.job.target.Name, "policy", a.job.policy.Name, "action", action.ID, "object", action.Object, "why", action.Reason)
+		a.setResult(action, plugins.Done, "logged")
+		return nil
+	}
+	if why, ok := a.unresolved[idempotencyKey(action)]; ok {
+		a.setResult(action, plugins.Skipped, "not sent again: "+why)
+		return nil
+	}
+	if err := a.recordIntent(ctx, []plugins.Action{action}); err != nil {
+		a.setResult(action, plugins.Skipped, err.Error())
+		return err
+	}
+	var result plugins.Result
+	var runErr error // ends the run
+	switch action.Kind {
+	case plugins.KindCommand:
+		result = a.sendCommand(ctx, action)
+	case plugins.KindArchive:
+		if a.job.info().Migrates {
+			result, runErr = a.migrate(ctx, action)
+			break
+		}
+		result = a.archive(ctx, action)
+		a.noteVerified(action.Segment, result.State)
+	case plugins.KindMarkArchived:
+		result, runErr = a.markArchived(ctx, action)
+	case plugins.KindCustom:
+		result, runErr = a.performCustom(ctx, action)
+	default:
+		result = plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("this action is not supported on %s", a.job.target.Platform)}
+	}
+	result.Action = action.ID
+	a.guard.invalidate()
+	a.setResult(action, result.State, result.Evidence)
+	return errors.Join(runErr, a.Ledger.Seen(context.WithoutCancel(ctx), a.lease.Lease, []plugins.Result{result}))
+}
+
+// idempotencyKey identifies a command or custom action across plans. It is empty for
+// actions on segments, whose outcome can be observed.
+func idempotencyKey(a plugins.Action) string {
+	switch a.Kind {
+	case plugins.KindCommand, plugins.KindCustom:
+		return fmt.Sprintf("%s %q %q %v", a.Kind, a.Object, a.Items, a.Command)
+	default:
+		return ""
+	}
+}
+
+// recordIntent makes the intent to perform actions durable; no action runs without one.
+// It fails if the task does not allow an action, the configuration has changed or the
+// lease is lost.
+func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) error {
+	if err := cmp.Or(a.checkAllowed(actions), a.checkConfig()); err != nil {
+		return err
+	}
+	err := a.Ledger.Intend(ctx, a.lease.Lease, actions)
+	if errors.Is(err, ledger.ErrLeaseLost) {
+		return stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, err)
+	}
+	return err
+}
+
+// setResult records an action's result and logs a warning unless it succeeded.
+func (a *applier) setResult(action plugins.Action, state plugins.State, evidence string) {
+	log := a.Log.Debug
+	if state != plugins.Done {
+		log = a.Log.Warn
+	}
+	a.logResult(log, action, state, evidence)
+}
+
+// logResult records an action's result and logs it with the given function.
+func (a *applier) logResult(log func(string, ...any), action plugins.Action, state plugins.State, evidence string) {
+	a.results[action.ID] = plugins.Result{Action: action.ID, State: state, Evidence: evidence}
+	if i, ok := a.actionIndex[action.ID]; ok {
+		a.record.Actions[i].Outcome, a.record.Actions[i].Evidence = string(state), evidence
+	}
+	log("action", "target", a.job.target.Name, "policy", a.job.policy.Name, "action", action.ID, "object", action.Object, "outcome", state, "evidence", evidence)
+}
+
+// skipRemaining marks the actions that have no result yet as skipped.
+func (a *applier) skipRemaining(actions []plugins.Action, why string) {
+	a.skipAll(slices.DeleteFunc(slices.Clone(actions), func(action plugins.Action) bool {
+		_, ended := a.results[action.ID]
+		return ended
+	}), "not attempted: "+why)
+}
+
+// skipAll marks actions as skipped for one reason, and logs a single warning.
+func (a *applier) skipAll(actions []plugins.Action, why string) {
+	if len(actions) == 1 {
+		a.setResult(actions[0], plugins.Skipped, why)
+		return
+	}
+	for _, action := range actions {
+		a.logResult(a.Log.Debug, action, plugins.Skipped, why)
+	}
+	if len(actions) > 1 {
+		a.Log.Warn("actions skipped", "target", a.job.target.Name, "policy", a.job.policy.Name, "actions", len(actions), "first", actions[0].Object, "evidence", why)
+	}
+}
+
+// scriptLine matches runmqsc's copyright line and command echo, which are the same in
+// every language. messageLine matches a queue manager message.
+var (
+	scriptLine  = regexp.MustCompile(`(?m)^(?:5724-H72\b.*|[ \t]*[0-9]+ : .*)$`)
+	messageLine = regexp.MustCompile(`(?m)^[ \t]*((AMQ[0-9]{4}[A-Z]?): .*?)[ \t\r]*$`)
+)
+
+// formatEvidence condenses a command's output and error into one line. Of runmqsc output
+// it keeps only the messages, and omits the one that err already contains.
+func formatEvidence(response mq.Answer, err error) string {
+	output := string(response.Body)
+	if messages := messageLine.FindAllStringSubmatch(output, -1); len(messages) > 0 && scriptLine.MatchString(output) {
+		output = ""
+		msgErr := new(connect.MessageError)
+		errors.As(err, &msgErr)
+		for _, m := range messages {
+			if m[2] != msgErr.ID {
+				output += m[1] + "\n"
+			}
+		}
+	}
+	text := strings.Join(strings.Fields(output), " ")
+	if err != nil {
+		text = strings.TrimSpace(err.Error() + " " + text)
+	}
+	const maxLen = 500
+	if len(text) > maxLen {
+		text = strings.ToValidUTF8(text[:maxLen], "") + " ..."
+	}
+	return text
+}

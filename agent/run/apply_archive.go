@@ -1,0 +1,210 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// archive copies a segment to the task's store. It succeeds once the copy is durable,
+// verified and has a manifest.
+func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Result {
+	failed := func(format string, args ...any) plugins.Result {
+		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf(format, args...)}
+	}
+	backend, ok := a.Keepers[action.Store]
+	if !ok {
+		return failed("store %q is not configured", action.Store)
+	}
+	segment, ok := a.guard.snapshot.Segment(action.Segment)
+	if !ok || segment.Fingerprint != action.Fingerprint {
+		return failed("%s is not the segment that was planned", action.Segment)
+	}
+	if err := a.lease.Check(ctx); err != nil {
+		return failed("not saved: %v", err)
+	}
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
+	defer cancel()
+	content, err := a.writer.Save(step, action.Segment, a.Stores[action.Store])
+	if err != nil {
+		return failed("%v", err)
+	}
+	if content.Fingerprint != "" && content.Fingerprint != action.Fingerprint {
+		return failed("%s is not the segment that was planned: its fingerprint is now %s%s", action.Segment, content.Fingerprint, closeErrorSuffix(content))
+	}
+	facts := a.manifestFacts(action.Segment)
+	facts.Bytes, facts.Origin, facts.Log = content.Bytes, content.Origin, content.Log
+	if content.SaveFile {
+		facts.Form = store.SaveFile
+	}
+	stored, err := backend.Put(step, segment, facts, content)
+	if err = errors.Join(err, content.Close()); err != nil {
+		return failed("%v", err)
+	}
+	return plugins.Result{State: plugins.Done, Evidence: ledger.ArchiveEvidence(stored)}
+}
+
+// closeErrorSuffix closes c and returns any error as a suffix for a message.
+func closeErrorSuffix(c io.Closer) string {
+	if err := c.Close(); err != nil {
+		return "; " + err.Error()
+	}
+	return ""
+}
+
+// maxParallelArchives is the number of segments copied at the same time. The store has
+// one compression worker per core; a second copy keeps them busy while the first waits
+// for the disk.
+const maxParallelArchives = 2
+
+// canRunInParallel reports whether an action archives a segment that is a file. On IBM i,
+// saves are commands of a single job and run sequentially.
+func (a *applier) canRunInParallel(action plugins.Action) bool {
+	return action.Kind == plugins.KindArchive && a.guard.snapshot.Directory != ""
+}
+
+// archiveParallel archives several segments at the same time. It records all intents
+// first and all results afterwards.
+func (a *applier) archiveParallel(ctx context.Context, actions []plugins.Action) error {
+	switch len(actions) {
+	case 0:
+		return nil
+	case 1:
+		return a.performOne(ctx, actions[0])
+	}
+	for i, action := range actions {
+		if err := a.recordIntent(ctx, []plugins.Action{action}); err != nil {
+			a.skipRemaining(actions[i:], err.Error())
+			actions = actions[:i]
+			return errors.Join(err, a.recordArchives(ctx, actions, make([]plugins.Result, len(actions))))
+		}
+	}
+	results := make([]plugins.Result, len(actions))
+	var wg sync.WaitGroup
+	for i, action := range actions {
+		wg.Go(func() { results[i] = a.archive(ctx, action) })
+	}
+	wg.Wait()
+	return a.recordArchives(ctx, actions, results)
+}
+
+// recordArchives records the results of archive actions. A result without a state means
+// that the action was not started.
+func (a *applier) recordArchives(ctx context.Context, actions []plugins.Action, results []plugins.Result) error {
+	a.guard.invalidate()
+	for i, action := range actions {
+		r := &results[i]
+		r.Action = action.ID
+		if r.State == "" {
+			r.State, r.Evidence = plugins.Skipped, "not attempted"
+		}
+		a.noteVerified(action.Segment, r.State)
+		a.setResult(action, r.State, r.Evidence)
+	}
+	if len(actions) == 0 {
+		return nil
+	}
+	return a.Ledger.Seen(context.WithoutCancel(ctx), a.lease.Lease, results)
+}
+
+// manifestFacts returns the observed metadata of a segment for its manifest.
+func (a *applier) manifestFacts(id recovery.SegmentID) store.Facts {
+	facts := a.guard.snapshot.Segments[id].Facts
+	facts.Run = a.ID
+	for _, inv := range a.guard.snapshot.Inventories {
+		facts.Marks = append(facts.Marks, store.MarksOf(inv.Needs)...)
+	}
+	return facts
+}
+
+// markArchived tells the queue manager that a segment is archived (SET LOG). The queue
+// manager may then delete or reuse it at once, so the copy must be durable first. An
+// error ends the run.
+func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+	skipped := func(err error) (plugins.Result, error) {
+		return plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}, err
+	}
+	if err := a.guard.refreshIfOld(ctx); err != nil {
+		return skipped(err)
+	}
+	if a.isMarked(action.Segment) {
+		return resultAlreadyMarked, nil
+	}
+	if err := a.guard.segmentGuard.AllowReport(action.Segment, action.Fingerprint); err != nil {
+		return skipped(stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err))
+	}
+	if !a.isRecentlyVerified(action.Segment) {
+		if err := a.verifyCopy(ctx, action.Segment); err != nil && a.isMarkedNow(ctx, action.Segment) {
+			return resultAlreadyMarked, nil
+		} else if err != nil {
+			return skipped(err)
+		}
+	}
+	remaining := a.lease.Left()
+	if remaining <= 0 {
+		return skipped(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
+	}
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Within, deleteTimeout)))
+	defer cancel()
+	response, state, err := a.writer.MarkArchived(step, action.Segment)
+	if state != plugins.Done && a.isMarkedNow(ctx, action.Segment) {
+		return resultAlreadyMarked, nil
+	}
+	return plugins.Result{State: state, Evidence: cmp.Or(formatEvidence(response, err), "accepted by the queue manager")}, nil
+}
+
+var resultAlreadyMarked = plugins.Result{State: plugins.Done, Evidence: "checked again: the queue manager no longer waits for it to be archived"}
+
+// isMarked reports whether, in the latest snapshot, the queue manager no longer waits for
+// a segment to be archived. ARCHLOG names only the oldest waiting extent, so one that a
+// crashed run has marked shows up only after the older ones are marked.
+func (a *applier) isMarked(id recovery.SegmentID) bool {
+	if a.guard.snapshot.IncompleteReason() != "" || a.guard.snapshot.Foreign[id.Name] {
+		return false
+	}
+	segment, ok := a.guard.snapshot.Segment(id)
+	return !ok || segment.State == recovery.Saved
+}
+
+// isMarkedNow is like isMarked, but takes a fresh snapshot.
+func (a *applier) isMarkedNow(ctx context.Context, id recovery.SegmentID) bool {
+	a.guard.invalidate()
+	return a.guard.refresh(ctx) == nil && a.isMarked(id)
+}
+
+// verifyCopy reads a segment's copy and, if the segment is a file, compares the two. The
+// copy may have been damaged since it was made, or may belong to an earlier log with the
+// same names. The store marks a damaged copy, so that the deletion guard ignores it. The
+// error is a *StopError or the context's.
+func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
+	c, ok := a.guard.snapshot.VerifiedCopy(id)
+	if !ok {
+		return stopErrorf(finding.CopyDamaged, "%s: no store has an intact copy of %s", a.job.target.Name, id)
+	}
+	backend, known := a.Keepers[c.Store]
+	if !known {
+		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy, but store %s is not available", a.job.target.Name, id, c.Store)
+	}
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveTimeout)
+	defer cancel()
+	err := backend.Verify(step, c)
+	if err == nil && a.guard.snapshot.Directory != "" {
+		err = a.Env().CompareWithCopy(step, a.writer, c)
+	}
+	if err != nil {
+		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// maxTries limits how often a command is sent when its plugin asks for a retry.
+const maxTries = 3
+
+// sendCommand sends a command and has the plugin confirm it, because an accepted command
+// can still fail.
+func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugins.Result {
+	timeout := cmp.Or(action.Within, commandTimeout)
+	var result plugins.Result
+	for range maxTries {
+		if err := a.lease.Check(ctx); err != nil {
+			return plugins.Result{State: plugins.Failed, Evidence: "not sent: " + err.Error()}
+		}
+		step, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+		response, state, err := a.writer.Do(step, action.Command)
+		cancel()
+		result = a.confirm(ctx, action, plugins.Result{State: state, Evidence: formatEvidence(response, err)}, timeout)
+		if result.State != plugins.Retry || a.wait(ctx, min(result.After, timeout)) != nil {
+			return result
+		}
+	}
+	return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("failed after %d attempts: %s", maxTries, result.Evidence)}
+}
+
+// minPollInterval is the minimum delay before a plugin is asked again.
+const minPollInterval = time.Second
+
+// confirm polls the plugin for the outcome of an action until it is no longer pending or
+// the timeout expires. The target's own result stands if the target rejected the action
+// or the plugin cannot confirm.
+func (a *applier) confirm(ctx context.Context, action plugins.Action, result plugins.Result, timeout time.Duration) plugins.Result {
+	if result.State == plugins.Failed || !a.pluginInfo.Confirms() {
+		return finalResult(result)
+	}
+	deadline := a.targetNow().Add(timeout)
+	for {
+		reply, err := a.confirmOnce(ctx, action, timeout)
+		switch {
+		case err != nil:
+			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; confirmation failed: %v", result.Evidence, err)}
+		case reply.State != plugins.Pending:
+			return finalResult(reply)
+		case !a.targetNow().Before(deadline):
+			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("still pending after %s: %s", timeout, reply.Evidence)}
+		}
+		if err := a.wait(ctx, min(reply.After, deadline.Sub(a.targetNow()))); err != nil { // the last check is at the deadline
+			return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%v while it was pending: %s", err, reply.Evidence)}
+		}
+	}
+}
+
+// confirmOnce asks the plugin for the outcome once, restarting it if it has died.
+func (a *applier) confirmOnce(ctx context.Context, action plugins.Action, timeout time.Duration) (plugins.Result, error) {
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	plugin, err := a.runner.plugin(a.job.task.Plugin)
+	if err != nil {
+		return plugins.Result{}, err
+	}
+	result, err := a.callConfirm(step, plugin, action)
+	if step.Err() == nil && pluginDied(err) {
+		if restarted, ok := a.restartPlugin(step, plugin, a.job.task.Plugin); ok { // confirming is read-only, so it is safe to repeat
+			return a.callConfirm(step, restarted, action)
+		}
+	}
+	return result, err
+}
+
+// callConfirm has a plugin confirm an action against fresh observations.
+func (a *applier) callConfirm(ctx context.Context, plugin *runningPlugin, action plugins.Action) (plugins.Result, error) {
+	var result plugins.Result
+	var confirmErr error
+	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
+		view := cache.View()
+		result, confirmErr = plugin.Confirm(ctx, action, view, a.progress(a.job.target))
+		if refused := view.Refusals(); len(refused) > 0 { // do not trust a plugin that sent forbidden queries
+			confirmErr = &PluginError{a.job.task.Plugin, errors.New(strings.Join(refused, "; "))}
+		}
+	})
+	return result, errors.Join(err, confirmErr)
+}
+
+// finalResult maps any state that is not a final outcome to Unknown.
+func finalResult(r plugins.Result) plugins.Result {
+	switch r.State {
+	case plugins.Done, plugins.Failed, plugins.Retry, plugins.Unknown:
+		return r
+	default:
+		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("unexpected outcome %q: %s", r.State, r.Evidence)}
+	}
+}
+
+// targetNow returns the time on the clock that wait uses.
+func (a *applier) targetNow() time.Time {
+	if a.clock != nil {
+		return a.clock.Now()
+	}
+	return a.Now()
+}
+
+var errWaitInterrupted = errors.New("interrupted")
+
+// wait sleeps for d, or advances a simulated target's clock by d. The minimum is
+// minPollInterval. It returns errWaitInterrupted if ctx is canceled.
+func (a *applier) wait(ctx context.Context, d time.Duration) error {
+	if a.clock != nil {
+		switch err := a.clock.Advance(ctx, max(d, minPollInterval)); {
+		case err == nil:
+			return nil
+		case ctx.Err() == nil:
+			return fmt.Errorf("the simulator failed (%w)", err)
+		}
+		return errWaitInterrupted
+	}
+	after := a.After
+	if after == nil {
+		after = time.After
+	}
+	select {
+	case <-ctx.Done():
+		return errWaitInterrupted
+	case <-after(max(d, minPollInterval)):
+		return nil
+	}
+}
+
+// performCustom has the plugin perform its own action. If the plugin sends a forbidden
+// query or command, its result is discarded and the error ends the run.
+func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+	plugin, err := a.runner.plugin(a.job.task.Plugin)
+	if err != nil {
+		return plugins.Result{State: plugins.Failed, Evidence: err.Error()}, nil
+	}
+	if !plugin.Performs() {
+		return plugins.Result{State: plugins.Failed, Evidence: "the plugin does not perform custom actions"}, nil
+	}
+	timeout := cmp.Or(action.Within, commandTimeout)
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	var result plugins.Result
+	var performErr error
+	var refused []string
+	err = a.Env().Observe(step, a.job.target, func(cache *querycache.Cache) {
+		view := cache.View()
+		result, performErr = plugin.Perform(step, action, view, a.commandSender(action, view), a.progress(a.job.target))
+		refused = view.Refusals()
+	})
+	if len(refused) > 0 {
+		stop := stopErrorf(finding.QuestionRefused, "%s: plugin %s, in action %s: %s", a.job.target.Name, a.job.task.Plugin, action.ID, strings.Join(refused, "; "))
+		return plugins.Result{State: plugins.Unknown, Evidence: stop.Why}, stop
+	}
+	if err := errors.Join(err, performErr); err != nil {
+		return plugins.Result{State: plugins.Unknown, Evidence: err.Error()}, nil
+	}
+	return a.confirm(ctx, action, result, timeout), nil
+}
+
+// commandSender returns the function through which a plugin can send its action's
+// command, exactly as planned, and no other.
+func (a *applier) commandSender(action plugins.Action, view *querycache.View) func(context.Context, plugins.Command) (mq.Answer, error) {
+	return func(ctx context.Context, c plugins.Command) (mq.Answer, error) {
+		if c == (plugins.Command{}) || c != action.Command {
+			refused := &mq.Refused{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Why: "it is not the command that was planned for the action"}
+			view.Refused(refused)
+			return mq.Answer{}, refused
+		}
+		response, _, err := a.writer.Do(ctx, c)
+		return response, err
+	}
+}

@@ -1,0 +1,275 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// performDeletes runs the ready deletes in batches that share an intent, and returns the
+// remaining actions. After the first delete that does not succeed, the run deletes
+// nothing more, whatever the plan's dependencies are.
+func (a *applier) performDeletes(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+	remaining, progressed, err = a.deleteBatches(ctx, pending)
+	return remaining, progressed, errors.Join(err, a.syncDeletes(ctx))
+}
+
+// deleteBatches runs the ready deletes. The last results are left in a.unrecorded.
+func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
+	for err == nil && a.stopReason == "" {
+		batch, rest := a.nextBatch(pending)
+		if len(batch) == 0 {
+			return pending, progressed, nil
+		}
+		pending, progressed = rest, true
+		err = a.deleteBatch(ctx, batch)
+	}
+	if err != nil || a.stopReason == "" {
+		return pending, progressed, err
+	}
+	for _, action := range pending {
+		if action.Kind == plugins.KindDelete {
+			a.setResult(action, plugins.Skipped, "not attempted: "+a.stopReason)
+			progressed = true
+			continue
+		}
+		remaining = append(remaining, action)
+	}
+	return remaining, progressed, nil
+}
+
+// nextBatch returns as many ready deletes as one intent can cover. An intent is for one
+// queue manager.
+func (a *applier) nextBatch(pending []plugins.Action) (batch, rest []plugins.Action) {
+	inBatch := make(map[string]bool, ledger.MaxBatch)
+	n := 0
+	for n < len(pending) && n < ledger.MaxBatch && a.isReadyDelete(pending[n], inBatch) && pending[n].QueueManager == pending[0].QueueManager {
+		inBatch[pending[n].ID] = true
+		n++
+	}
+	batch, rest = pending[:n:n], pending[n:]
+	if n == ledger.MaxBatch || n == len(pending) {
+		return batch, rest // avoids copying a long list for each batch
+	}
+	rest = nil
+	for i, action := range pending[n:] {
+		if len(batch) == ledger.MaxBatch {
+			return batch, append(rest, pending[n+i:]...)
+		}
+		if a.isReadyDelete(action, inBatch) && (len(batch) == 0 || action.QueueManager == batch[0].QueueManager) {
+			batch, inBatch[action.ID] = append(batch, action), true
+		} else {
+			rest = append(rest, action)
+		}
+	}
+	return batch, rest
+}
+
+// isReadyDelete reports whether an action is a delete whose dependencies have succeeded
+// or precede it in the batch.
+func (a *applier) isReadyDelete(action plugins.Action, batch map[string]bool) bool {
+	if action.Kind != plugins.KindDelete {
+		return false
+	}
+	for _, id := range action.After {
+		if a.results[id].State != plugins.Done && !batch[id] {
+			return false
+		}
+	}
+	return true
+}
+
+// deletesPerSync is the number of deletes that are made durable together. Each batch
+// still has a durable intent before it starts. Syncing four batches at a time reduces the
+// load on the log's disk, at the cost of more open intents after a crash.
+const deletesPerSync = 4 * ledger.MaxBatch
+
+// syncDeletes makes the deletes durable and only then records them in the ledger.
+func (a *applier) syncDeletes(ctx context.Context) error {
+	results := a.unrecorded
+	if a.unrecorded = nil; len(results) == 0 {
+		return nil
+	}
+	if err := a.writer.Force(context.WithoutCancel(ctx)); err != nil {
+		return err
+	}
+	return a.Ledger.Seen(context.WithoutCancel(ctx), a.lease.Lease, results)
+}
+
+// deleteBatch deletes segments under one intent. Every action in the intent gets a
+// result, even after an error.
+func (a *applier) deleteBatch(ctx context.Context, batch []plugins.Action) error {
+	err := a.verifyCopies(ctx, batch)
+	if err == nil {
+		err = a.recordIntent(ctx, batch)
+	}
+	if err != nil {
+		a.skipRemaining(batch, err.Error())
+		return err
+	}
+	for _, action := range batch {
+		var result plugins.Result
+		switch {
+		case err != nil:
+			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}
+		case a.stopReason != "":
+			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + a.stopReason}
+		default:
+			result, err = a.deleteSegment(ctx, action)
+		}
+		result.Action = action.ID
+		if result.State != plugins.Done && a.stopReason == "" {
+			a.stopReason = fmt.Sprintf("%s, which precedes it, was not deleted", action.Object)
+		}
+		a.setResult(action, result.State, result.Evidence)
+		a.unrecorded = append(a.unrecorded, result)
+	}
+	if len(a.unrecorded) >= deletesPerSync {
+		err = errors.Join(err, a.syncDeletes(ctx))
+	}
+	return err
+}
+
+// maxVerificationAge is how long a verified copy is trusted without reading it again. A
+// run may archive for hours before it deletes.
+const maxVerificationAge = 10 * time.Minute
+
+// noteVerified remembers when this run made and verified a copy.
+func (a *applier) noteVerified(id recovery.SegmentID, state plugins.State) {
+	if state == plugins.Done {
+		a.verifiedAt[id] = a.Now()
+	}
+}
+
+func (a *applier) isRecentlyVerified(id recovery.SegmentID) bool {
+	at, ok := a.verifiedAt[id]
+	age := a.Now().Sub(at)
+	return ok && age >= 0 && age < maxVerificationAge
+}
+
+// verifyCopies reads the copies that a batch of deletes depends on, except those that
+// this run verified recently.
+func (a *applier) verifyCopies(ctx context.Context, batch []plugins.Action) error {
+	for _, action := range batch {
+		if a.isRecentlyVerified(action.Segment) || !a.guard.dependsOnCopy(action) || !a.guard.snapshot.HasCopy(action.Segment) {
+			continue // the guard itself rejects a delete that lacks a required copy
+		}
+		if err := a.verifyCopy(ctx, action.Segment); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteSegment deletes one segment. An error ends the run.
+func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+	if limit, err := a.admit(ctx, action, a.guard.refresh); limit != "" || err != nil {
+		return notAdmitted(limit, err), err
+	}
+	segment, _ := a.guard.snapshot.Segment(action.Segment)
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Left(), cmp.Or(action.Within, deleteTimeout)))
+	response, state, err := a.writer.Remove(step, connect.Removal{
+		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segment), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
+	})
+	cancel()
+	if state == plugins.Done {
+		a.noteDeleted(segment)
+		return plugins.Result{State: plugins.Done, Evidence: cmp.Or(formatEvidence(response, err), "confirmed by the system")}, nil
+	}
+	return a.checkDeleteOutcome(ctx, segment, response, err), nil
+}
+
+// migrate has the system migrate one segment. An error ends the run.
+func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.Result, error) {
+	// One migration does not affect the verdict on another.
+	if limit, err := a.admit(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {
+		return notAdmitted(limit, err), err
+	}
+	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
+	defer cancel()
+	response, state, err := a.writer.Migrate(step, action.Segment)
+	if state == plugins.Done {
+		a.guard.countDeleted(action.Segment.QueueManager)
+	}
+	return plugins.Result{State: state, Evidence: formatEvidence(response, err)}, nil
+}
+
+// admit is the last check before a segment is deleted or migrated. It returns the
+// limit that defers the action to a later run, or an error that ends this run.
+func (a *applier) admit(ctx context.Context, action plugins.Action, refresh func(context.Context) error) (limit string, err error) {
+	if ctx.Err() != nil {
+		return "", context.Cause(ctx)
+	}
+	if err := refresh(ctx); err != nil {
+		return "", err
+	}
+	if limit := a.guard.limitReached(action.Segment.QueueManager); limit != "" {
+		return limit, nil
+	}
+	if err := a.guard.checkAction(action); err != nil {
+		return "", stopErrorf(finding.GuardRefused, "%s: %v", a.job.target.Name, err)
+	}
+	if a.lease.Left() <= 0 {
+		return "", stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost)
+	}
+	logCopy := a.guard.snapshot.Segments[action.Segment].LogCopy
+	if a.shared.logCopy = cmp.Or(a.shared.logCopy, logCopy); logCopy != a.shared.logCopy {
+		return fmt.Sprintf("this run has removed data sets of log copy %d; copy %d is left for a later run", a.shared.logCopy, logCopy), nil
+	}
+	return "", nil
+}
+
+// notAdmitted returns the result of an action that admit rejected.
+func notAdmitted(limit string, err error) plugins.Result {
+	if err != nil {
+		limit = "not attempted: " + err.Error()
+	}
+	return plugins.Result{State: plugins.Skipped, Evidence: limit}
+}
+
+// isUnsaved reports whether the system would ask for confirmation (CPA7025) before
+// deleting the segment.
+func isUnsaved(s recovery.Segment) bool {
+	return s.State != recovery.Saved && s.State != recovery.Freed
+}
+
+func (a *applier) noteDeleted(segment recovery.Segment) {
+	a.guard.countDeleted(segment.ID.QueueManager)
+	a.deleted[segment.ID] = segment.Bytes
+	a.fingerprints[segment.ID] = segment.Fingerprint
+}
+
+// checkDeleteOutcome observes the result of a delete that the system did not confirm,
+// because neither an error message nor a timeout proves that it failed. The delete is
+// done if the segment is gone, failed if it exists and no job can still delete it, and
+// otherwise unknown.
+func (a *applier) checkDeleteOutcome(ctx context.Context, segment recovery.Segment, response mq.Answer, err error) plugins.Result {
+	a.guard.invalidate()
+	evidence := formatEvidence(response, err)
+	snap, observeErr := a.takeSnapshot(context.WithoutCancel(ctx))
+	switch {
+	case observeErr != nil:
+		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; checking the result failed: %v", evidence, observeErr)}
+	case snap.IncompleteReason() != "":
+		return plugins.Result{State: plugins.Unknown, Evidence: fmt.Sprintf("%s; the list of segments is incomplete: %s", evidence, snap.IncompleteReason())}
+	}
+	var timeout *connect.Timeout
+	switch why := snap.NotDeletedReason(segment.ID, segment.Fingerprint); {
+	case why == "":
+		a.noteDeleted(segment)
+		return plugins.Result{State: plugins.Done, Evidence: evidence + "; checked again: it is gone"}
+	case errors.As(err, &timeout) && !timeout.Ended:
+		return plugins.Result{State: plugins.Unknown, Evidence: evidence + "; checked again: " + why + ", and its job may still be running"}
+	default:
+		return plugins.Result{State: plugins.Failed, Evidence: evidence + "; checked again: " + why}
+	}
+}

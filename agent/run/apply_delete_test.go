@@ -1,0 +1,380 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Whatever the plan's dependencies, segments are deleted oldest first and never after a
+// failure.
+func TestDeleteOrderIsEnforced(t *testing.T) {
+	dropDependencies := func(plan *plugins.Plan) {
+		for i := range plan.Actions {
+			plan.Actions[i].After = nil
+		}
+	}
+	t.Run("a failure", func(t *testing.T) {
+		s := newReadySite(t)
+		s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Asker) { dropDependencies(p) }}
+		s.wrap = func(d connect.Dialer) connect.Dialer {
+			w := newFaultyDialer(d)
+			w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+				if n == 2 {
+					return mq.Answer{}, plugins.Failed, errors.New("CPF705E")
+				}
+				return next()
+			}
+			return w
+		}
+		before := len(s.receivers())
+		if got := actionOutcomes(s.run(connect.Apply, "unsaved")); !strings.HasPrefix(got, "done failed skipped") || strings.Count(got, "done") != 1 || len(s.receivers()) != before-1 {
+			t.Error(got)
+		}
+	})
+	for name, corrupt := range map[string]func(p *plugins.Plan){
+		"newest first": func(p *plugins.Plan) { dropDependencies(p); slices.Reverse(p.Actions) },
+		"one left out": func(p *plugins.Plan) { dropDependencies(p); p.Actions = slices.Delete(p.Actions, 1, 2) },
+		"one alone":    func(p *plugins.Plan) { dropDependencies(p); p.Actions = p.Actions[2:3] },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newReadySite(t)
+			s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Asker) { corrupt(p) }}
+			before := len(s.receivers())
+			if rec := s.run(connect.Apply, "unsaved"); !hasFinding(rec.Targets[0], finding.GuardRefused) || len(s.receivers()) != before {
+				t.Errorf("%v", rec.Targets[0].Findings)
+			}
+		})
+	}
+}
+
+// noSuchJournal is a command that the system refuses.
+const noSuchJournal = "CHGJRN JRN(QMORDERS/NOSUCH) JRNRCV(*GEN)"
+
+// countDeletes returns a delete hook that counts the deletes and calls do at the nth.
+func countDeletes(n int, count *int, do func()) func(context.Context, recovery.SegmentID, bool) {
+	return func(context.Context, recovery.SegmentID, bool) {
+		if *count++; *count == n {
+			do()
+		}
+	}
+}
+
+// Deletes are recorded only once they are durable, because a power failure could undo
+// them.
+func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
+	broken := errors.New("the disk is full")
+	for _, syncErr := range []error{nil, broken} {
+		s := newReadySite(t)
+		h := s.spyOnWriter()
+		forced, intended, removed := 0, 0, 0
+		h.force = func(next func() error) error {
+			forced++
+			intended = s.countOpenActions()
+			return errors.Join(next(), syncErr)
+		}
+		h.remove = countDeletes(1, &removed, func() {})
+		rec := s.run(connect.Apply, "unsaved")
+		target := rec.Targets[0]
+		if removed == 0 || forced != 1 || intended != removed {
+			t.Errorf("forced %d times, with %d of %d open", forced, intended, removed)
+		}
+		switch open := s.countOpenActions(); {
+		case syncErr == nil && (open != 0 || rec.Run.Outcome != Applied):
+			t.Errorf("%d open, %s", open, rec.Run.Outcome)
+		case syncErr != nil && (open != removed || !strings.Contains(target.Error, broken.Error()) || rec.Run.Outcome != Failed):
+			t.Errorf("%d of %d open, %s: %q", open, removed, rec.Run.Outcome, target.Error)
+		}
+		s.wrap = nil
+		if next := s.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied || s.countOpenActions() != 0 {
+			t.Errorf("the next run: %s, %d open", next.Run.Outcome, s.countOpenActions())
+		}
+	}
+}
+
+// reorderingPlugin is a commandPlugin that rearranges its actions.
+type reorderingPlugin struct {
+	commandPlugin
+	arrange func(do plugins.Action, deletes []plugins.Action) []plugins.Action
+}
+
+func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.commandPlugin.Plan(ctx, request, asker, progress)
+	if err == nil {
+		plan.Actions = p.arrange(plan.Actions[0], plan.Actions[2:])
+	}
+	return plan, err
+}
+
+// A delete waits for its dependencies, even while independent deletes run.
+func TestDeleteWaitsForDependencies(t *testing.T) {
+	for _, test := range []struct {
+		text, want string
+	}{
+		{noSuchJournal, "done failed skipped"},
+		{changeReceiver, "done done done"},
+	} {
+		s := newReadySite(t)
+		s.plugin = reorderingPlugin{newCommandPlugin(test.text), func(do plugins.Action, deletes []plugins.Action) []plugins.Action {
+			do.After = []string{deletes[0].ID}
+			for i := range deletes[1:] {
+				deletes[i+1].After = []string{do.ID}
+			}
+			return slices.Concat(deletes[:1], []plugins.Action{do}, deletes[1:])
+		}}
+		before := len(s.receivers())
+		h := s.spyOnWriter()
+		sent := -1
+		removed := 0
+		h.remove = func(context.Context, recovery.SegmentID, bool) {
+			if removed++; removed == 2 {
+				sent = len(h.sent)
+			}
+		}
+		rec := s.run(connect.Apply, "unsaved")
+		got := actionOutcomes(rec)
+		deletes := len(rec.Targets[0].Actions) - 1
+		last := test.want[strings.LastIndex(test.want, " ")+1:]
+		if !strings.HasPrefix(got, test.want) || strings.Count(got, last) < deletes-1 {
+			t.Errorf("%s, want %s and no other: %s", got, test.want, rec.Targets[0].Actions[1].Evidence)
+		}
+		switch left := len(s.receivers()); last {
+		case "skipped":
+			if left != before-1 {
+				t.Errorf("%d of %d left", left, before)
+			}
+		default:
+			if left != before-deletes+1 || sent != 1 {
+				t.Errorf("%d of %d left, %d commands before the second delete", left, before, sent)
+			}
+		}
+	}
+}
+
+// The timeout of a delete is at most the time left on the lease.
+func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
+	for lease, limit := range map[time.Duration]time.Duration{40 * time.Second: 40 * time.Second, time.Hour: deleteTimeout} {
+		s := newReadySite(t)
+		h := s.spyOnWriter()
+		removed := 0
+		h.remove = func(ctx context.Context, _ recovery.SegmentID, _ bool) {
+			removed++
+			if until, ok := ctx.Deadline(); !ok || time.Until(until) > limit {
+				t.Errorf("a lease of %s, and %s for a delete, %v", lease, time.Until(until), ok)
+			}
+		}
+		order := s.options(connect.Apply, "unsaved")
+		order.Lease = lease
+		if rec, err := Run(t.Context(), order); err != nil || rec.Run.Outcome != Applied || removed == 0 {
+			t.Errorf("%s, %v", rec.Run.Outcome, err)
+		}
+	}
+}
+
+// Each batch has its own intent, and four batches are synced and recorded together.
+func TestDeletesAreBatched(t *testing.T) {
+	s := newJournalSite(t, 1)
+	s.open(func(e *sim.Estate) {
+		job := e.Job()
+		for range deletesPerSync + 20 {
+			_, err := e.CLLater(t.Context(), "ORDERS", job, changeReceiver)
+			s.must(err)
+		}
+	})
+	s.cl(recordImages)
+	s.run(connect.Plan, "unsaved")
+	h := s.spyOnWriter()
+	removed := 0
+	var intended, forced []int
+	h.remove = func(context.Context, recovery.SegmentID, bool) {
+		if removed++; removed%ledger.MaxBatch == 1 {
+			intended = append(intended, s.countOpenActions())
+		}
+	}
+	h.force = func(next func() error) error {
+		forced = append(forced, removed)
+		return next()
+	}
+	rec := s.run(connect.Apply, "unsaved")
+	if removed <= deletesPerSync || removed >= deletesPerSync+ledger.MaxBatch || rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted != removed {
+		t.Fatalf("%d deleted, %s: %+v", removed, rec.Run.Outcome, rec.Targets[0].ReadBack)
+	}
+	batch := ledger.MaxBatch
+	if want := []int{batch, 2 * batch, 3 * batch, 4 * batch, removed - 4*batch}; !slices.Equal(intended, want) {
+		t.Errorf("%v were intended, want %v", intended, want)
+	}
+	if want := []int{4 * batch, removed}; !slices.Equal(forced, want) {
+		t.Errorf("deletes at each sync: %v, want %v", forced, want)
+	}
+}
+
+// The outcome of an unconfirmed delete is observed, and no delete is attempted after one
+// that did not succeed.
+func TestUnconfirmedDeleteIsObserved(t *testing.T) {
+	skipSequentialIfShort(t)
+	timeout := func(ended bool) error {
+		return &connect.Timeout{After: time.Minute, Ended: ended, Err: errors.New("CPA7025")}
+	}
+	listFails := false
+	tests := []struct {
+		name, second, evidence string
+		remove                 func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
+	}{
+		{"still there, and the job ended", "failed", "still exists", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			return mq.Answer{}, plugins.Unknown, timeout(true)
+		}},
+		{"still there, and the job may run", "unknown", "may still be running", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			return mq.Answer{}, plugins.Unknown, timeout(false)
+		}},
+		{"gone", "done", "it is gone", func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			_, _, _ = next()
+			return mq.Answer{}, plugins.Unknown, timeout(false)
+		}},
+		{"refused, and gone nevertheless", "done", "it is gone", func(next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			_, _, _ = next()
+			return mq.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
+		}},
+		{"refused", "failed", "CPF705E", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			return mq.Answer{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
+		}},
+		{"not visible", "unknown", "is incomplete", func(func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			listFails = true
+			return mq.Answer{}, plugins.Unknown, timeout(true)
+		}},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			s := newReadySite(t)
+			before := s.receivers()
+			listFails = false
+			s.wrap = func(d connect.Dialer) connect.Dialer {
+				w := newFaultyDialer(d)
+				w.beforeQuery = func(_ int, q mq.Question) error {
+					if listFails && q.Language == mq.SQL {
+						return &mq.TimedOut{Question: q, After: time.Minute}
+					}
+					return nil
+				}
+				w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+					if n == 2 {
+						return test.remove(next)
+					}
+					return next()
+				}
+				return w
+			}
+			rec := s.run(connect.Apply, "unsaved")
+			target := rec.Targets[0]
+			got := strings.Fields(actionOutcomes(rec))
+			rest := "skipped"
+			if test.second == "done" {
+				rest = "done"
+			}
+			for i, outcome := range got {
+				want := map[int]string{0: "done", 1: test.second}[i]
+				if want == "" {
+					want = rest
+				}
+				if outcome != want {
+					t.Errorf("action %d is %s, want %s: %s", i+1, outcome, want, target.Actions[i].Evidence)
+				}
+			}
+			if !strings.Contains(target.Actions[1].Evidence, test.evidence) {
+				t.Errorf("evidence %q does not contain %q", target.Actions[1].Evidence, test.evidence)
+			}
+			if rest == "skipped" && rec.Run.Outcome != InPart {
+				t.Errorf("outcome %s", rec.Run.Outcome)
+			}
+			listFails = false
+			gone := 1
+			if test.second == "done" {
+				gone = len(got)
+			}
+			if left := s.receivers(); len(left) != len(before)-gone {
+				t.Errorf("%d of %d left, want %d gone", len(left), len(before), gone)
+			}
+			open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
+			if err != nil || len(open) > 0 != (test.second == "unknown") {
+				t.Errorf("open: %v, %v", open, err)
+			}
+			// The next run reconciles the open intents and deletes the rest.
+			s.wrap = nil
+			if next := s.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied {
+				t.Errorf("the next run: %s, %v", next.Run.Outcome, next.Targets[0].Findings)
+			}
+			if open, err := s.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {
+				t.Errorf("still open: %v, %v", open, err)
+			}
+		})
+	}
+}
+
+func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
+	s := newReadySite(t)
+	var shift time.Duration
+	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
+	s.wrap = func(d connect.Dialer) connect.Dialer {
+		w := newFaultyDialer(d)
+		ending := false
+		w.beforeQuery = func(_ int, q mq.Question) error {
+			if ending && q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
+				return &mq.Failed{Question: q, Body: []byte("AMQ8146: queue manager not available")}
+			}
+			return nil
+		}
+		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			if n == 2 {
+				ending, shift = true, maxSnapshotAge
+			}
+			return next()
+		}
+		return w
+	}
+	before := len(s.receivers())
+	rec := s.run(connect.Apply, "unsaved")
+	if left := len(s.receivers()); left != before-2 {
+		t.Errorf("%d of %d left, want 2 gone", left, before)
+	}
+	if !hasFinding(rec.Targets[0], finding.GuardRefused) || rec.Run.Outcome != InPart {
+		t.Errorf("%s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+	}
+}
+
+func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
+	s := newReadySite(t)
+	var shift time.Duration
+	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
+	s.wrap = func(d connect.Dialer) connect.Dialer {
+		w := newFaultyDialer(d)
+		w.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
+			if shift > 0 && q.Language == mq.MQSC {
+				a.Body = []byte(regexp.MustCompile(`STARTTI\([^)]*\)`).ReplaceAllString(string(a.Body), "STARTTI(23.59.58)"))
+			}
+			return a
+		}
+		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			if n == 2 {
+				shift = maxSnapshotAge
+			}
+			return next()
+		}
+		return w
+	}
+	before := len(s.receivers())
+	rec := s.run(connect.Apply, "unsaved")
+	if f := rec.Targets[0].Findings[0]; f.Code != finding.RunStopped || !strings.Contains(f.Text, "was restarted") || len(s.receivers()) != before-2 {
+		t.Errorf("%v, %d of %d left", f, len(s.receivers()), before)
+	}
+}

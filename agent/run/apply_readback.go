@@ -1,0 +1,111 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// readBack takes a final snapshot to verify that the deleted segments are gone and that
+// the recovery guarantee holds. It stores the snapshot for later runs.
+func (a *applier) readBack(ctx context.Context) error {
+	snap, err := a.takeSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
+		return err
+	}
+	result := &record.ReadBack{}
+	result.Segments, result.Bytes = snap.Totals()
+	for id, bytes := range a.deleted {
+		if current, ok := snap.Segment(id); ok && current.Fingerprint == a.fingerprints[id] {
+			a.record.Findings = append([]finding.Finding{finding.New(finding.RunStopped,
+				"%s: %s was deleted but is still listed", a.job.target.Name, id)}, a.record.Findings...)
+			continue
+		}
+		result.Deleted++
+		result.BytesFreed += bytes
+	}
+	for _, inv := range snap.Inventories {
+		if !inv.Observed.IsZero() {
+			result.Observed = inv.Observed.Format(time.RFC3339)
+		}
+		result.Outlook = outlookRecord(recovery.Decide([]recovery.Inventory{inv}, recovery.Promise{}).Managers[0].Outlook)
+		if guaranteeViolation(a.record.Recovery.Promise, result.Outlook) != "" {
+			break // report this member of a group
+		}
+	}
+	a.record.ReadBack = result
+	if violation := guaranteeViolation(a.record.Recovery.Promise, result.Outlook); violation != "" {
+		a.record.Findings = append([]finding.Finding{finding.New(finding.PromiseBroken, "%s: %s", a.job.target.Name, violation)}, a.record.Findings...)
+	}
+	return nil
+}
+
+// guaranteeViolation describes a kind of recovery that is less ready than the policy
+// guarantees, or returns "".
+func guaranteeViolation(p record.Promise, found record.Outlook) string {
+	for _, kind := range []struct {
+		name, guaranteed string
+		found            record.Readiness
+	}{
+		{"restart", p.Restart, found.Restart}, {"media recovery", p.Rebuild, found.Rebuild},
+		{"restart with a damaged startup object", p.StartUpDamage, found.StartUpDamage},
+	} {
+		promised, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
+		if promised != recovery.ReadinessUnknown && actual > promised {
+			return fmt.Sprintf("%s: the policy guarantees %q, but it is now %q", kind.name, promised, actual)
+		}
+	}
+	return ""
+}
+
+// reassess is the read-back of a task that does not concern the log. If its
+// commands succeeded despite a critical finding, such as a structure without a
+// backup, it plans again so that the report shows whether the finding remains.
+// The new plan's actions are ignored.
+func (a *applier) reassess(ctx context.Context) {
+	t := a.record
+	notDone := func(action record.Action) bool { return action.Outcome != string(plugins.Done) }
+	if !a.job.info().ObserveOnDemand || !t.NoLog || !hasCriticalFinding(*t) || a.job.saved != nil ||
+		len(t.Actions) == 0 || slices.ContainsFunc(t.Actions, notDone) {
+		return
+	}
+	a.nextRound()
+	p, err := a.plan(ctx)
+	if err != nil {
+		a.Log.Warn("cannot observe the result of the actions", "target", a.job.target.Name, "task", a.job.name(), "err", err)
+		return
+	}
+	if hasNewMissingData(*t, p.record) {
+		return // a finding may be absent only because its source did not respond
+	}
+	findings := p.record.Findings
+	for _, f := range t.Findings {
+		if slices.ContainsFunc(p.record.Findings, func(now finding.Finding) bool { return now.Code == f.Code }) {
+			continue
+		}
+		if f.Severity > finding.Info && f.Code != finding.OutcomeUnknown {
+			f.Severity, f.Text = finding.Info, f.Text+" (resolved by this run)"
+		}
+		findings = append(findings, f)
+	}
+	slices.SortStableFunc(findings, func(x, y finding.Finding) int { return int(y.Severity) - int(x.Severity) })
+	t.Observed, t.Objects, t.Pictures, t.Findings = p.record.Observed, p.record.Objects, p.record.Pictures, findings
+}
+
+// hasNewMissingData reports whether a later plan lacks data that an earlier one had.
+func hasNewMissingData(earlier, later record.Target) bool {
+	missing := []finding.Code{finding.NotAnswered, finding.NotChecked, finding.FactsUnreadable}
+	return slices.ContainsFunc(later.Unanswered, func(q string) bool { return !slices.Contains(earlier.Unanswered, q) }) ||
+		slices.ContainsFunc(later.Findings, func(f finding.Finding) bool {
+			return slices.Contains(missing, f.Code) && !slices.Contains(earlier.Findings, f)
+		})
+}

@@ -1,0 +1,165 @@
+package run
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Each kind of recovery is compared with its guarantee. A better or unknown readiness is
+// not a violation.
+func TestGuaranteeViolation(t *testing.T) {
+	const once, first, never = "at once", "restore first", "impossible"
+	tests := []struct {
+		guaranteed, found [3]string // restart, media recovery, damaged startup object
+		want              string
+	}{
+		{[3]string{once, once, once}, [3]string{once, once, once}, ""},
+		{[3]string{once, once, first}, [3]string{once, once, once}, ""},
+		{[3]string{first, first, first}, [3]string{first, once, first}, ""},
+		{[3]string{once, once, once}, [3]string{"unknown", "unknown", "unknown"}, ""},
+		{[3]string{"unknown", "unknown", "unknown"}, [3]string{first, never, first}, ""},
+		{[3]string{once, once, first}, [3]string{first, once, first}, `restart: the policy guarantees "at once", but it is now "restore first"`},
+		{[3]string{once, once, once}, [3]string{once, first, once}, `media recovery: the policy guarantees "at once"`},
+		{[3]string{once, once, once}, [3]string{once, once, first}, `restart with a damaged startup object: the policy guarantees "at once"`},
+		{[3]string{first, first, first}, [3]string{first, never, first}, `media recovery: the policy guarantees "restore first", but it is now "impossible"`},
+	}
+	for _, test := range tests {
+		guarantee := record.Promise{Restart: test.guaranteed[0], Rebuild: test.guaranteed[1], StartUpDamage: test.guaranteed[2]}
+		var found record.Outlook
+		found.Restart.Ready, found.Rebuild.Ready, found.StartUpDamage.Ready = test.found[0], test.found[1], test.found[2]
+		if got := guaranteeViolation(guarantee, found); (got == "") != (test.want == "") || !strings.HasPrefix(got, test.want) {
+			t.Errorf("guaranteed %v, found %v: %q, want %q", test.guaranteed, test.found, got, test.want)
+		}
+	}
+}
+
+// If a receiver that a restart requires is missing after the run, for any reason, the run
+// reports that the guarantee is violated.
+func TestReadBackReportsViolation(t *testing.T) {
+	s := newReadySite(t)
+	needed := s.receivers()[len(s.receivers())-1]
+	s.cl(changeReceiver) // the restart point is now in the newest detached receiver
+	plan := s.run(connect.Plan, "unsaved")
+	deletes, removed := len(plan.Targets[0].Actions), 0
+	s.wrap = func(d connect.Dialer) connect.Dialer {
+		w := newFaultyDialer(d)
+		w.editResponse = func(q mq.Question, a mq.Answer) mq.Answer {
+			if removed == deletes && q.Language == mq.SQL && strings.HasPrefix(q.Text, "QSYS2.JOURNAL_RECEIVER_INFO") {
+				a.Body = dropLines(a.Body, "QMORDERS,"+needed+",")
+			}
+			return a
+		}
+		return w
+	}
+	h := s.spyOnWriter()
+	h.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
+	rec := s.run(connect.Apply, "unsaved")
+	target := rec.Targets[0]
+	if removed == 0 || removed != deletes {
+		t.Fatalf("%d of %d were deleted: %v", removed, deletes, target.Findings)
+	}
+	if f := target.Findings[0]; f.Code != finding.PromiseBroken || !strings.Contains(f.Text, `restart: the policy guarantees "at once", but it is now "impossible"`) || rec.Run.Outcome != InPart {
+		t.Errorf("%s: %v, %+v", rec.Run.Outcome, f, *target.ReadBack)
+	}
+}
+
+// dropLines removes the lines that have a prefix.
+func dropLines(body []byte, prefix string) []byte {
+	var lines []string
+	for line := range strings.Lines(string(body)) {
+		if !strings.HasPrefix(line, prefix) {
+			lines = append(lines, line)
+		}
+	}
+	return []byte(strings.Join(lines, ""))
+}
+
+// history returns the rows of the ledger's HISTORY response.
+func (s *testSite) history() string {
+	s.t.Helper()
+	answer, err := s.ledger.Ask(s.t.Context(), mq.Question{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuestion})
+	s.must(err)
+	_, lines, _ := strings.Cut(string(answer.Body), "\n")
+	return lines
+}
+
+// A recorded run stores the recovery points and since when segments have been unneeded.
+// Plan stores nothing.
+func TestSnapshotsAreRecorded(t *testing.T) {
+	s := newJournalSite(t, 30)
+	s.cl(changeReceiver, recordImages)
+	if _, err := Plan(t.Context(), s.options(connect.Plan, "unsaved")); err != nil {
+		t.Fatal(err)
+	}
+	if known, err := s.ledger.Known(t.Context(), "ORDERS"); err != nil || known || s.history() != "" {
+		t.Fatalf("a plan that is not recorded is remembered: %v\n%s", err, s.history())
+	}
+	s.run(connect.Plan, "unsaved")
+	planned := s.history()
+	for _, kind := range []string{"restart", "media", "unneeded"} {
+		if !strings.Contains(planned, ","+kind+",") {
+			t.Errorf("of a recorded plan no %s is remembered:\n%s", kind, planned)
+		}
+	}
+	unneeded := strings.Count(planned, ",unneeded,")
+	rec := s.run(connect.Apply, "unsaved")
+	if left := strings.Count(s.history(), ",unneeded,"); rec.Targets[0].ReadBack.Deleted == 0 || left != unneeded-rec.Targets[0].ReadBack.Deleted {
+		t.Errorf("%d of %d were deleted, and %d are still remembered", rec.Targets[0].ReadBack.Deleted, unneeded, left)
+	}
+}
+
+// A delete that the system confirmed does not count if the segment is still listed.
+func TestReadBackFindsUndeletedSegment(t *testing.T) {
+	s := newReadySite(t)
+	newest := len(s.receivers()) - 1 // the last delete, so that only the read-back can notice
+	s.wrap = func(d connect.Dialer) connect.Dialer {
+		w := newFaultyDialer(d)
+		w.remove = func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error) {
+			if n == newest {
+				return mq.Answer{}, plugins.Done, nil
+			}
+			return next()
+		}
+		return w
+	}
+	rec := s.run(connect.Apply, "unsaved")
+	target := rec.Targets[0]
+	left := s.receivers()
+	if len(left) != 2 {
+		t.Fatalf("%v are left", left)
+	}
+	if f := target.Findings[0]; !strings.Contains(f.Text, left[0]+" was deleted but is still listed") || rec.Run.Outcome != InPart {
+		t.Errorf("%v, %s", f, rec.Run.Outcome)
+	}
+	if target.ReadBack.Deleted != len(target.Actions)-1 || target.ReadBack.Segments != 2 {
+		t.Errorf("%d actions: %+v", len(target.Actions), *target.ReadBack)
+	}
+}
+
+// A new receiver may reuse the name of a deleted one.
+func TestReadBackIgnoresReusedName(t *testing.T) {
+	s := newReadySite(t)
+	r := newRunner(s.options(connect.Apply, "unsaved"))
+	a := r.newApplier(job{target: s.target})
+	snap, err := a.takeSnapshot(t.Context())
+	s.must(err)
+	first := snap.Inventories[0].Segments[0]
+	for fingerprint, deleted := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
+		a.record = &record.Target{}
+		a.deleted = map[recovery.SegmentID]int64{first.ID: 100}
+		a.fingerprints = map[recovery.SegmentID]string{first.ID: fingerprint}
+		s.must(a.readBack(t.Context()))
+		if readBack := a.record.ReadBack; readBack.Deleted != deleted || readBack.BytesFreed != int64(deleted)*100 || len(a.record.Findings) != 1-deleted {
+			t.Errorf("%q: %+v, %v", fingerprint, *readBack, a.record.Findings)
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// reconcile determines the outcome of the intents that earlier runs left open. Nothing is
+// blindly repeated: an action that did not happen is planned again, and a command whose
+// outcome is unknown is not sent again.
+func (a *applier) reconcile(ctx context.Context) error {
+	open, err := a.Ledger.OpenIntents(ctx, a.job.target.Name)
+	if err != nil {
+		return err
+	}
+	open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return o.Live || !a.canReconcile(o.Action) })
+	if len(open) == 0 {
+		return nil
+	}
+	a.shared.invalidate() // the plan must not be older than the outcomes found here
+	var snap snapshot.Snapshot
+	if slices.ContainsFunc(open, func(o ledger.OpenIntent) bool { return a.job.needsSnapshot(o.Action) }) {
+		if snap, err = a.takeSnapshot(ctx); err != nil {
+			return err
+		}
+	}
+	var found []ledger.Settlement
+	for _, o := range open {
+		state, evidence := a.intentOutcome(ctx, o, snap)
+		a.Log.Info("reconciled an open intent of an earlier run", "target", a.job.target.Name, "run", o.Run, "action", o.Action.ID, "object", o.Action.Object, "outcome", state, "evidence", evidence)
+		if state == plugins.Unknown {
+			if key := idempotencyKey(o.Action); key != "" {
+				a.unresolved[key] = evidence
+			}
+			a.reconcileFindings = append(a.reconcileFindings, finding.New(finding.OutcomeUnknown, "%s: run %s intended %s %s: %s", a.job.target.Name, o.Run, o.Action.Kind, o.Action.Object, evidence))
+		}
+		found = append(found, ledger.Settlement{Intent: o.ID, State: state, Evidence: evidence})
+	}
+	return a.Ledger.Settle(ctx, a.lease.Lease, found)
+}
+
+// canReconcile reports whether this task can find the outcome of an action. Several
+// plugins can work on one target, and each confirms only the commands it may send.
+func (a *applier) canReconcile(action plugins.Action) bool {
+	if action.Kind != plugins.KindCommand {
+		return true
+	}
+	needed, err := requiredCapabilities(action)
+	return err != nil || a.job.task.Allow.Has(needed[0])
+}
+
+// intentOutcome returns the outcome of an open intent and the evidence for it.
+func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, snap snapshot.Snapshot) (plugins.State, string) {
+	switch action := intent.Action; action.Kind {
+	case plugins.KindDelete:
+		switch why := snap.NotDeletedReason(action.Segment, action.Fingerprint); {
+		case snap.IncompleteReason() != "":
+			return plugins.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()
+		case why == "":
+			return plugins.Done, "checked later: it is gone"
+		default:
+			return plugins.Failed, "checked later: " + why
+		}
+	case plugins.KindArchive:
+		if a.job.info().Migrates {
+			return migrationOutcome(action, snap)
+		}
+		state, evidence := plugins.Failed, "checked later: the store has no copy"
+		if snap.HasCopy(action.Segment) {
+			state, evidence = plugins.Done, "checked later: the store has a verified copy"
+		}
+		if err := a.discardTempFile(ctx, action); err != nil {
+			evidence += fmt.Sprintf("; its temporary file could not be deleted: %v", err)
+		}
+		return state, evidence
+	case plugins.KindMarkArchived:
+		segment, ok := snap.Segment(action.Segment)
+		switch {
+		case snap.IncompleteReason() != "":
+			return plugins.Unknown, "the list of segments is incomplete: " + snap.IncompleteReason()
+		case !ok || segment.State == recovery.Saved:
+			return plugins.Done, "checked later: the queue manager no longer waits for it to be archived"
+		default:
+			return plugins.Failed, "checked later: the queue manager still waits for it to be archived"
+		}
+	case plugins.KindCommand:
+		return a.confirmLate(ctx, action, intent.At)
+	case plugins.KindAlert:
+		return plugins.Failed, "there is no record that the alert was raised"
+	default:
+		return plugins.Unknown, "its result was not recorded"
+	}
+}
+
+// migrationOutcome looks up in the catalog whether a migration took place.
+func migrationOutcome(action plugins.Action, snap snapshot.Snapshot) (plugins.State, string) {
+	switch {
+	case snap.Segments[action.Segment].Migrated:
+		return plugins.Done, "the catalog shows it as migrated"
+	case snap.IncompleteReason() != "":
+		return plugins.Unknown, "the observation is incomplete: " + snap.IncompleteReason()
+	}
+	return plugins.Failed, "the catalog does not show it as migrated"
+}
+
+// inProgress asks the driver whether the target is still executing a command.
+func (a *applier) inProgress(ctx context.Context, c plugins.Command) (running, known bool) {
+	tracker, ok := a.job.driver().(platform.Tracker)
+	if !ok {
+		return false, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
+		running, known = tracker.InProgress(ctx, cache.View(), a.job.target, c)
+	})
+	return running, known && err == nil
+}
+
+// discardTempFile deletes the temporary file of an interrupted archive action.
+func (a *applier) discardTempFile(ctx context.Context, action plugins.Action) error {
+	if err := a.openWriter(ctx); err != nil {
+		return err
+	}
+	return a.writer.Discard(ctx, action.Segment, a.Stores[action.Store])
+}
+
+// confirmLate has the plugin confirm a command of an earlier run. A pending command stays
+// unknown for as long as the driver sees it running, and has failed once the driver sees
+// that it is not. If the driver cannot tell, it has failed when its timeout is over;
+// otherwise it could never be sent again.
+func (a *applier) confirmLate(ctx context.Context, action plugins.Action, since time.Time) (plugins.State, string) {
+	if !a.pluginInfo.Confirms() {
+		return plugins.Unknown, "its result was not recorded, and the plugin cannot confirm it"
+	}
+	timeout := cmp.Or(action.Within, commandTimeout)
+	// In this order, a command that ends between the two checks is confirmed.
+	running, tracked := a.inProgress(ctx, action.Command)
+	result, err := a.confirmOnce(ctx, action, commandTimeout)
+	switch {
+	case err != nil:
+		return plugins.Unknown, err.Error()
+	case result.State == plugins.Pending && tracked && !running:
+		return plugins.Failed, "it is no longer running and had no effect: " + result.Evidence
+	case result.State == plugins.Pending && !tracked && a.Now().Sub(since) >= timeout:
+		return plugins.Failed, fmt.Sprintf("it had no effect within %s: %s", timeout, result.Evidence)
+	case result.State == plugins.Pending:
+		return plugins.Unknown, "pending: " + result.Evidence
+	default:
+		result = finalResult(result)
+		return result.State, result.Evidence
+	}
+}

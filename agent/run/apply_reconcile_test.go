@@ -1,0 +1,303 @@
+package run
+
+import (
+	"context"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/logtest"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// An open delete is reconciled from the list of segments, if that is complete. A receiver
+// whose name was reused counts as deleted.
+func TestOutcomeOfOpenDelete(t *testing.T) {
+	log := logtest.Journal{From: 3, To: 9, Restart: 8, Media: 7}
+	incomplete := log.Inventory()
+	incomplete.Open = []finding.Finding{finding.New(finding.RunStopped, "the list is incomplete")}
+	withWarning := log.Inventory()
+	withWarning.Open = []finding.Finding{{Severity: finding.Warning, Text: "a clock went back"}}
+	existing := log.Inventory().Segments[1]
+	tests := []struct {
+		name        string
+		snapshot    snapshot.Snapshot
+		id          recovery.SegmentID
+		fingerprint string
+		want        plugins.State
+	}{
+		{"gone", snapshotOf(log.Inventory()), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Done},
+		{"exists", snapshotOf(log.Inventory()), existing.ID, existing.Fingerprint, plugins.Failed},
+		{"name reused", snapshotOf(log.Inventory()), existing.ID, "attached 1 detached 2", plugins.Done},
+		{"gone, incomplete list", snapshotOf(incomplete), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Unknown},
+		{"name reused, incomplete list", snapshotOf(incomplete), existing.ID, "attached 1 detached 2", plugins.Unknown},
+		{"exists, incomplete list", snapshotOf(incomplete), existing.ID, existing.Fingerprint, plugins.Unknown},
+		{"gone, with a warning", snapshotOf(withWarning), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Done},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			intent := ledger.OpenIntent{Action: plugins.Action{Kind: plugins.KindDelete, Segment: test.id, Fingerprint: test.fingerprint}}
+			if got, evidence := new(applier).intentOutcome(t.Context(), intent, test.snapshot); got != test.want || evidence == "" {
+				t.Errorf("%s, want %s: %s", got, test.want, evidence)
+			}
+		})
+	}
+}
+
+func (s *testSite) deleteAction(id string) plugins.Action {
+	segment := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: id}
+	return plugins.Action{ID: "delete-" + id, Kind: plugins.KindDelete, QueueManager: "ORDERS", Object: segment.String(), Segment: segment, Fingerprint: "of another"}
+}
+
+// The open intent of a running process is not reconciled and does not block other tasks.
+func TestLiveIntentIsNotReconciled(t *testing.T) {
+	s := newReadySite(t)
+	receivers := s.receivers()
+	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: "another", Policy: "another", Run: "alive", By: "another", For: time.Hour})
+	s.must(err)
+	s.must(s.ledger.Intend(t.Context(), lease, []plugins.Action{s.deleteAction(receivers[0])}))
+	rec := s.run(connect.Apply, "unsaved")
+	if rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+		t.Errorf("%s, %v %s", rec.Run.Outcome, rec.Targets[0].Findings, rec.Targets[0].Error)
+	}
+	open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
+	if err != nil || len(open) != 1 || open[0].Run != "alive" || open[0].State != "" {
+		t.Errorf("%+v, %v", open, err)
+	}
+	s.must(s.ledger.Seen(t.Context(), lease, []plugins.Result{{Action: open[0].Action.ID, State: plugins.Skipped, Evidence: "it thought better of it"}}))
+}
+
+// An open intent stays open until a run can list the segments.
+func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
+	s := newReadySite(t)
+	s.leaveCrashedRun(s.deleteAction(s.receivers()[0]))
+	s.now = func() time.Time { return time.Now().Add(time.Hour) }
+	listFails := true
+	s.wrap = func(d connect.Dialer) connect.Dialer {
+		w := newFaultyDialer(d)
+		w.beforeQuery = func(_ int, q mq.Question) error {
+			if listFails && q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
+				return &mq.TimedOut{Question: q, After: time.Minute}
+			}
+			return nil
+		}
+		return w
+	}
+	before := s.receivers()
+	rec := s.run(connect.Apply, "unsaved")
+	open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
+	if err != nil || len(open) != 1 || open[0].State != plugins.Unknown || !hasFinding(rec.Targets[0], finding.OutcomeUnknown) || !slices.Equal(s.receivers(), before) {
+		t.Errorf("%+v, %v, %v", open, err, rec.Targets[0].Findings)
+	}
+	listFails = false
+	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || s.countOpenActions() != 0 {
+		t.Errorf("%s, %d open", rec.Run.Outcome, s.countOpenActions())
+	}
+}
+
+// alwaysPendingPlugin is the journal plugin, except that it never confirms a command.
+type alwaysPendingPlugin struct{ journalAdapter }
+
+func (alwaysPendingPlugin) Confirm(_ context.Context, action plugins.Action, _ mq.Asker, _ func(string)) (plugins.Result, error) {
+	return plugins.Result{Action: action.ID, State: plugins.Pending, Evidence: "nothing is to be seen"}, nil
+}
+
+// A crashed run's command is not sent again while it may be running. After its timeout it
+// counts as failed; otherwise it could never be sent again.
+func TestPendingCommandOfCrashedRun(t *testing.T) {
+	s := newReadySite(t)
+	s.plugin = alwaysPendingPlugin{journalAdapter{}}
+	s.run(connect.Plan, "unsaved")
+	s.leaveCrashedRun(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Within: time.Hour, Object: "ORDERS",
+		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}})
+	for _, test := range []struct {
+		after time.Duration
+		open  string // the state of the open intent, if any
+	}{
+		{10 * time.Minute, string(plugins.Unknown)},
+		{59 * time.Minute, string(plugins.Unknown)},
+		{61 * time.Minute, ""},
+	} {
+		s.now = shiftedClock(test.after)
+		_, err := Run(t.Context(), s.options(connect.Apply, "unsaved"))
+		s.must(err)
+		open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
+		s.must(err)
+		var states []string
+		for _, o := range open {
+			states = append(states, string(o.State))
+		}
+		if got := strings.Join(states, " "); got != test.open {
+			t.Errorf("after %s: %q is open, want %q", test.after, got, test.open)
+		}
+	}
+}
+
+// leaveOpenIntents records the intents of a process that then crashed, and advances the
+// clock past its lease.
+func (s *extentSite) leaveOpenIntents(actions ...plugins.Action) {
+	s.t.Helper()
+	lease, err := s.ledger.Claim(s.t.Context(), ledger.Firing{Target: "QM1", Task: operation.ApplyTask, Policy: "saved", Run: "died", By: "a test", For: time.Minute})
+	s.must(err)
+	for _, batch := range groupIntoIntents(actions) {
+		s.must(s.ledger.Intend(s.t.Context(), lease, batch))
+	}
+	s.shift.Add(int64(time.Hour))
+}
+
+// groupIntoIntents groups consecutive deletes and puts every other action on its own.
+func groupIntoIntents(actions []plugins.Action) [][]plugins.Action {
+	var all [][]plugins.Action
+	for _, a := range actions {
+		if n := len(all); n > 0 && a.Kind == plugins.KindDelete && all[n-1][0].Kind == plugins.KindDelete {
+			all[n-1] = append(all[n-1], a)
+			continue
+		}
+		all = append(all, []plugins.Action{a})
+	}
+	return all
+}
+
+// action returns an action on an extent with its current fingerprint.
+func (s *extentSite) action(kind plugins.Kind, number int) plugins.Action {
+	s.t.Helper()
+	id := recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
+	segment, ok := s.takeSnapshot().Segment(id)
+	if !ok {
+		s.t.Fatalf("%d is not there", number)
+	}
+	a := plugins.Action{ID: string(kind) + id.Name, Kind: kind, QueueManager: "QM1", Object: s.path(number), Segment: id, Fingerprint: segment.Fingerprint}
+	if kind == plugins.KindArchive {
+		a.Store = "vault"
+	}
+	return a
+}
+
+// openIntentStates returns the states of the open intents by action ID.
+func (s *extentSite) openIntentStates() map[string]string {
+	s.t.Helper()
+	open, err := s.ledger.OpenIntents(s.t.Context(), "QM1")
+	s.must(err)
+	found := map[string]string{}
+	for _, o := range open {
+		found[o.Action.ID] = string(o.State)
+	}
+	return found
+}
+
+// After a crash during deletes, the next run finds out which extents are gone and deletes
+// only the others.
+func TestCrashDuringExtentDeletes(t *testing.T) {
+	s := newExtentSite(t, restartOldest())
+	s.run(connect.Plan, "conservative")
+	var intended []plugins.Action
+	for n := 100; n < 112; n++ {
+		intended = append(intended, s.action(plugins.KindDelete, n))
+	}
+	s.leaveOpenIntents(intended...)
+	for n := 100; n < 105; n++ { // deleted before the crash
+		s.must(os.Remove(s.path(n)))
+	}
+	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], forExtents(105, 111, "delete N done"))
+	s.checkExtents(112, 130)
+	if open := s.openIntentStates(); len(open) != 0 {
+		t.Errorf("open: %v", open)
+	}
+	if _, err := s.ledger.Verify(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+// An open delete of an extent that has since been restored is not reconciled as done.
+func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newExtentSite(t, mediaOldest())
+	s.run(connect.Plan, "fast-startup")
+	var deletes []plugins.Action
+	for n := 100; n < 115; n++ {
+		deletes = append(deletes, s.action(plugins.KindDelete, n))
+	}
+	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], forExtents(100, 114, "archive N done", "delete N done"))
+	s.leaveOpenIntents(deletes[8:]...) // as if their results were never recorded
+	list, err := s.restoreFor(connect.Apply, recovery.Media)
+	if err != nil || len(list) != 7 {
+		t.Fatalf("%v, %v", list, err)
+	}
+	a := s.newApplier("fast-startup")
+	snap, err := a.takeSnapshot(t.Context())
+	s.must(err)
+	for _, action := range deletes[8:] {
+		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: action}, snap); state != plugins.Failed || !strings.Contains(evidence, "it exists") {
+			t.Errorf("%s: %s, %s", action.Object, state, evidence)
+		}
+	}
+	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], "") // it is held
+	s.checkExtents(108, 120)
+}
+
+func (s *extentSite) newApplier(policy string) *applier {
+	s.t.Helper()
+	return newRunner(s.options(connect.Apply, policy)).newApplier(job{target: s.target})
+}
+
+// After a crash between archiving and marking, the next run copies nothing twice and
+// marks the remaining extents.
+func TestCrashDuringMarkArchived(t *testing.T) {
+	skipProcessesIfShort(t)
+	s := newExtentSite(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
+	by := s.run(connect.Plan, "saved").Run.ID
+	snap := s.takeSnapshot()
+	copyOf := func(n int) {
+		body, err := os.ReadFile(s.path(n))
+		s.must(err)
+		s.storeCopy(snap, by, n, body)
+	}
+	copyOf(100)
+	copyOf(101)
+	s.leaveOpenIntents(s.action(plugins.KindArchive, 100), s.action(plugins.KindMarkArchived, 100), // copied and marked
+		s.action(plugins.KindArchive, 101), s.action(plugins.KindMarkArchived, 101), // copied, not marked
+		s.action(plugins.KindArchive, 102)) // neither
+	s.change(func(m *fakemq.Manager) { m.Reported = []int{100} })
+	want := "mark-archived 101 done, " + forExtents(102, 105, "archive N done", "mark-archived N done")
+	s.checkActions(s.run(connect.Apply, "saved").Targets[0], want)
+	if open := s.openIntentStates(); len(open) != 0 {
+		t.Errorf("open: %v", open)
+	}
+	if m := s.manager(); len(m.Reported) != 6 || len(s.copyChecksums()) != 6 {
+		t.Errorf("reported %v, %d copies", m.Reported, len(s.copyChecksums()))
+	}
+	s.checkExtents(100, 106)
+}
+
+// If the ledger fails while results are recorded, the run ends and the next one
+// reconciles them.
+func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
+	s := newExtentSite(t, restartOldest())
+	s.run(connect.Plan, "conservative")
+	s.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
+		if op == opForce {
+			s.must(s.ledger.Close())
+		}
+	}
+	if rec, err := Run(t.Context(), s.options(connect.Apply, "conservative")); err == nil {
+		t.Errorf("%s", rec.Run.Outcome)
+	}
+	s.checkExtents(112, 130)
+	s.hook.after = nil
+	s.openLedger()
+	s.shift.Add(int64(time.Hour))
+	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], "")
+	if open := s.openIntentStates(); len(open) != 0 {
+		t.Errorf("open: %v", open)
+	}
+}

@@ -1,0 +1,216 @@
+package run
+
+import (
+	"context"
+	"io"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// faultyDialer injects faults into queries and deletes.
+type faultyDialer struct {
+	connect.Dialer
+	beforeQuery  func(n int, q mq.Question) error // called before the nth query; an error fails it
+	editResponse func(q mq.Question, a mq.Answer) mq.Answer
+	remove       func(n int, next func() (mq.Answer, plugins.State, error)) (mq.Answer, plugins.State, error)
+
+	queries, removed *int
+}
+
+func newFaultyDialer(d connect.Dialer) *faultyDialer {
+	return &faultyDialer{Dialer: d, queries: new(int), removed: new(int)}
+}
+
+func (d *faultyDialer) Reader(ctx context.Context) (connect.Reader, error) {
+	reader, err := d.Dialer.Reader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return faultyReader{reader, d}, nil
+}
+
+func (d *faultyDialer) Writer(ctx context.Context) (connect.Writer, error) {
+	writer, err := d.Dialer.Writer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return faultyWriter{writer, d}, nil
+}
+
+type faultyReader struct {
+	connect.Reader
+	dialer *faultyDialer
+}
+
+func (r faultyReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	*r.dialer.queries++
+	if r.dialer.beforeQuery != nil {
+		if err := r.dialer.beforeQuery(*r.dialer.queries, q); err != nil {
+			return mq.Answer{}, err
+		}
+	}
+	answer, err := r.Reader.Ask(ctx, q)
+	if err == nil && r.dialer.editResponse != nil {
+		answer = r.dialer.editResponse(q, answer)
+	}
+	return answer, err
+}
+
+type faultyWriter struct {
+	connect.Writer
+	dialer *faultyDialer
+}
+
+func (w faultyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+	*w.dialer.removed++
+	next := func() (mq.Answer, plugins.State, error) { return w.Writer.Remove(ctx, r) }
+	if w.dialer.remove == nil {
+		return next()
+	}
+	return w.dialer.remove(*w.dialer.removed, next)
+}
+
+// spyDialer records and intercepts the changes made through its writers.
+type spyDialer struct {
+	connect.Dialer
+	opened func()                                                         // called before a writer is returned
+	remove func(ctx context.Context, id recovery.SegmentID, unsaved bool) // called before each delete
+	force  func(next func() error) error
+
+	sent  []string             // commands, in order
+	saved []recovery.SegmentID // segments that were read
+}
+
+func (s *testSite) spyOnWriter() *spyDialer {
+	h := &spyDialer{}
+	inner := s.wrap
+	s.wrap = func(d connect.Dialer) connect.Dialer {
+		if inner != nil {
+			d = inner(d)
+		}
+		h.Dialer = d
+		return h
+	}
+	return h
+}
+
+func (h *spyDialer) Writer(ctx context.Context) (connect.Writer, error) {
+	if h.opened != nil {
+		h.opened()
+	}
+	writer, err := h.Dialer.Writer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return spyWriter{writer, h}, nil
+}
+
+type spyWriter struct {
+	connect.Writer
+	spy *spyDialer
+}
+
+func (w spyWriter) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+	w.spy.sent = append(w.spy.sent, c.Text)
+	return w.Writer.Do(ctx, c)
+}
+
+func (w spyWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+	if w.spy.remove != nil {
+		w.spy.remove(ctx, r.Segment, r.Unsaved)
+	}
+	return w.Writer.Remove(ctx, r)
+}
+
+func (w spyWriter) Force(ctx context.Context) error {
+	next := func() error { return w.Writer.Force(ctx) }
+	if w.spy.force == nil {
+		return next()
+	}
+	return w.spy.force(next)
+}
+
+func (w spyWriter) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
+	w.spy.saved = append(w.spy.saved, id)
+	return w.Writer.Save(ctx, id, store)
+}
+
+// The writer operations that a hookDialer reports.
+const (
+	opOpen    = "open"
+	opRemove  = "remove"
+	opMark    = "mark"
+	opSave    = "save"
+	opRestore = "restore"
+	opForce   = "force"
+)
+
+// hookDialer calls the test before and after each change to the target.
+type hookDialer struct {
+	connect.Dialer
+	before func(op string, id recovery.SegmentID)
+	after  func(op string, id recovery.SegmentID, done bool)
+	read   func(io.Reader) io.Reader // wraps the content of a restore
+}
+
+func (h *hookDialer) Writer(ctx context.Context) (connect.Writer, error) {
+	h.begin(opOpen, recovery.SegmentID{})
+	w, err := h.Dialer.Writer(ctx)
+	return hookedWriter{w, h}, err
+}
+
+func (h *hookDialer) begin(op string, id recovery.SegmentID) {
+	if h.before != nil {
+		h.before(op, id)
+	}
+}
+
+func (h *hookDialer) end(op string, id recovery.SegmentID, done bool) {
+	if h.after != nil {
+		h.after(op, id, done)
+	}
+}
+
+type hookedWriter struct {
+	connect.Writer
+	hook *hookDialer
+}
+
+func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
+	w.hook.begin(opRemove, r.Segment)
+	answer, state, err := w.Writer.Remove(ctx, r)
+	w.hook.end(opRemove, r.Segment, state == plugins.Done)
+	return answer, state, err
+}
+
+func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
+	w.hook.begin(opMark, id)
+	answer, state, err := w.Writer.MarkArchived(ctx, id)
+	w.hook.end(opMark, id, state == plugins.Done)
+	return answer, state, err
+}
+
+func (w hookedWriter) Save(ctx context.Context, id recovery.SegmentID, s connect.Store) (connect.Content, error) {
+	w.hook.begin(opSave, id)
+	return w.Writer.Save(ctx, id, s)
+}
+
+func (w hookedWriter) Restore(ctx context.Context, c recovery.Copy, s connect.Store, content io.Reader) (mq.Answer, error) {
+	w.hook.begin(opRestore, c.Segment)
+	if w.hook.read != nil {
+		content = w.hook.read(content)
+	}
+	answer, err := w.Writer.Restore(ctx, c, s, content)
+	w.hook.end(opRestore, c.Segment, err == nil)
+	return answer, err
+}
+
+func (w hookedWriter) Force(ctx context.Context) error {
+	w.hook.begin(opForce, recovery.SegmentID{})
+	err := w.Writer.Force(ctx)
+	w.hook.end(opForce, recovery.SegmentID{}, err == nil)
+	return err
+}

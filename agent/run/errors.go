@@ -1,0 +1,103 @@
+package run
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// ErrNoTarget means that no task of the policies matches any target.
+var ErrNoTarget = errors.New("no task of the policies matches a target")
+
+// noTargetError lists the targets that no task matches. A group is listed with its
+// members, because tasks match the group and never a member.
+func noTargetError(targets []mq.Target) error {
+	if len(targets) == 0 {
+		return ErrNoTarget
+	}
+	const maxNames = 5
+	names := make([]string, 0, maxNames+1)
+	for i, target := range targets {
+		if i == maxNames {
+			names = append(names, fmt.Sprintf("%d more", len(targets)-maxNames))
+			break
+		}
+		name := target.String()
+		if target.Group && len(target.Members) > 0 {
+			name += " (" + strings.Join(target.Members, ", ") + ")"
+		}
+		names = append(names, name)
+	}
+	return fmt.Errorf("%w: %s", ErrNoTarget, strings.Join(names, "; "))
+}
+
+// ErrNoConstraints means that the caller did not supply the retention constraints
+// of the configuration. Without them, one policy could delete a segment that
+// another retains.
+var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
+
+// ConfigError holds the errors that plugins found in task configurations.
+type ConfigError struct{ Diagnostics policies.Diagnostics }
+
+func (e *ConfigError) Error() string { return e.Diagnostics.Error() }
+
+// PluginError reports that a plugin failed or could not be started.
+type PluginError struct {
+	Plugin string
+	Err    error
+}
+
+func (e *PluginError) Error() string { return fmt.Sprintf("plugin %s: %v", e.Plugin, e.Err) }
+
+func (e *PluginError) Unwrap() error { return e.Err }
+
+// TooManyTimeoutsError reports that a plugin was skipped because it timed out repeatedly
+// in this run.
+type TooManyTimeoutsError struct{ Count int }
+
+func (e *TooManyTimeoutsError) Error() string {
+	return fmt.Sprintf("skipped on this target after %d timeouts in this run", e.Count)
+}
+
+// StopError reports why a run stopped on a target.
+type StopError struct {
+	Code finding.Code
+	Why  string
+}
+
+func (e *StopError) Error() string { return e.Why }
+
+func stopErrorf(code finding.Code, format string, args ...any) *StopError {
+	return &StopError{code, fmt.Sprintf(format, args...)}
+}
+
+// The values of record.Target.Failure.
+const (
+	FailedPlugin     = "plugin"
+	FailedConnection = "connection"
+	FailedLocked     = "claimed"      // the target is locked by another agent
+	FailedSavedPlan  = "plan-refused" // the saved plan is out of date
+	FailedOther      = "other"
+)
+
+func failureKind(err error) string {
+	switch {
+	case errors.As(err, new(*PluginError)):
+		return FailedPlugin
+	case errors.As(err, new(*operation.ConnectionError)):
+		return FailedConnection
+	case errors.As(err, new(*ledger.Held)):
+		return FailedLocked
+	case errors.As(err, new(*planfile.RejectedError)):
+		return FailedSavedPlan
+	default:
+		return FailedOther
+	}
+}

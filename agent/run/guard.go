@@ -1,0 +1,289 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Constraint is the retention that one task of a policy requires on a target.
+type Binding /*rename:Binding:Constraint*/ struct {
+	Policy      string
+	Promise     recovery.Promise
+	Generations int // z/OS: page set backups that the site keeps; 0: all
+}
+
+// ConstraintOf returns the retention that a task requires.
+func BindingOf /*rename:BindingOf:ConstraintOf*/ (policy policies.Policy, task policies.Task) Binding {
+	generations, _ := task.Config.Get(archives.GenerationsSetting).(int64)
+	return Binding{Policy: policy.Name, Promise: task.Promise(), Generations: int(max(generations, 0))}
+}
+
+func (b Binding) retention() platform.Retention {
+	return platform.Retention{Promise: b.Promise, Generations: b.Generations}
+}
+
+// constraintsFor returns the retention constraints for a job: first its own, then those
+// of the other tasks that delete on its target.
+func (r *runner) constraintsFor(j job) []Binding {
+	all := []Binding{j.constraint()}
+	for _, b := range r.Binds(j.target) {
+		if b != all[0] {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+// maxSnapshotAge is how old the guard's snapshot may be when a segment is deleted.
+const maxSnapshotAge = time.Minute
+
+// deletionGuard decides, independently of the plugin, whether a segment may be deleted.
+// It takes its own snapshots and checks every retention constraint on the target.
+type deletionGuard struct {
+	target      mq.Target
+	constraints []Binding
+	observe     func(context.Context) (snapshot.Snapshot, error)
+	now         func() time.Time
+
+	snapshot       snapshot.Snapshot // the latest one
+	takenAt        time.Time
+	isStale        bool           // an action has run since the snapshot
+	planGuard      recovery.Guard // checks a whole plan, including the policies' limits
+	segmentGuard   recovery.Guard // checks single segments; limitReached applies the limits
+	noCopiesGuard  recovery.Guard // like segmentGuard, but as if the stores were empty
+	migrationGuard recovery.Guard // checks migrations, where the platform has them
+
+	// Limits apply to each queue manager of a group.
+	present map[string]int // segments on the system when the plan was made
+	deleted map[string]int // segments that this task deleted or migrated
+}
+
+// newDeletionGuard returns a guard that starts from the snapshot taken at planning.
+func newDeletionGuard(target mq.Target, constraints []Binding, planned snapshot.Snapshot, now func() time.Time, observe func(context.Context) (snapshot.Snapshot, error)) *deletionGuard {
+	g := &deletionGuard{target: target, constraints: constraints, observe: observe, now: now, isStale: true, present: map[string]int{}, deleted: map[string]int{}}
+	for id := range planned.Present {
+		g.present[id.QueueManager]++
+	}
+	g.setSnapshot(planned)
+	return g
+}
+
+// setSnapshot replaces the guard's snapshot. Segments that become eligible after planning
+// do not count against the limits; only this run's deletions do.
+func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
+	guard := func(s platform.Snapshot, limited, migrate bool) recovery.Guard {
+		decisions := make([]recovery.Decision, len(g.constraints))
+		for i, b := range g.constraints {
+			r := b.retention()
+			r.Migrate = migrate
+			if !limited {
+				r.Promise.MaxDeletes, r.Promise.MaxPercent = 0, 0
+			}
+			decisions[i] = s.Decide(r)
+		}
+		return recovery.GuardFor(decisions...)
+	}
+	g.snapshot = snap
+	g.planGuard = guard(snap.Snapshot, true, false)
+	g.segmentGuard = guard(snap.Snapshot, false, false)
+	if g.migrates() {
+		g.noCopiesGuard, g.migrationGuard = g.segmentGuard, guard(snap.Snapshot, true, true)
+		return
+	}
+	withoutCopies := snap.Snapshot
+	withoutCopies.Inventories = slices.Clone(snap.Inventories)
+	for i := range withoutCopies.Inventories {
+		withoutCopies.Inventories[i].Copies = nil
+	}
+	g.noCopiesGuard = guard(withoutCopies, false, false)
+}
+
+// migrates reports whether archive actions are migrations.
+func (g *deletionGuard) migrates() bool { return drivers.For(g.target).Info().Migrates }
+
+// dependsOnCopy reports whether a segment may be deleted only if a store has a copy.
+func (g *deletionGuard) dependsOnCopy(a plugins.Action) bool {
+	return g.noCopiesGuard.Allow(a.Segment, a.Fingerprint) != nil
+}
+
+// refresh takes a new snapshot if the current one is stale or too old. The error is a
+// *StopError or the context's.
+func (g *deletionGuard) refresh(ctx context.Context) error {
+	if !g.isStale && g.now().Sub(g.takenAt) < maxSnapshotAge && !g.now().Before(g.takenAt) {
+		return nil
+	}
+	fresh, err := g.observe(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		return stopErrorf(finding.RunStopped, "cannot observe %s any longer: %v", g.target.Name, err)
+	}
+	if why := snapshot.Discontinuity(g.snapshot, fresh); why != "" {
+		return stopErrorf(finding.RunStopped, "%s: %s", g.target.Name, why)
+	}
+	g.setSnapshot(fresh)
+	g.takenAt, g.isStale = g.now(), false
+	return nil
+}
+
+// refreshIfOld is like refresh, for steps that earlier actions cannot affect: it keeps a
+// stale snapshot that is recent enough.
+func (g *deletionGuard) refreshIfOld(ctx context.Context) error {
+	if age := g.now().Sub(g.takenAt); age < maxSnapshotAge && age >= 0 {
+		return nil
+	}
+	return g.refresh(ctx)
+}
+
+// checkAction returns an error unless the latest snapshot permits deleting or migrating
+// the action's segment.
+func (g *deletionGuard) checkAction(a plugins.Action) error {
+	if a.Kind == plugins.KindArchive {
+		return g.withPolicyName(a, g.migrationGuard.Allow(a.Segment, a.Fingerprint))
+	}
+	return g.withPolicyName(a, g.segmentGuard.Allow(a.Segment, a.Fingerprint))
+}
+
+// withPolicyName prefixes a refusal with the policy that retains the segment.
+func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
+	var refusal *recovery.Refusal
+	if !errors.As(err, &refusal) || refusal.Strategy == recovery.NoStrategy {
+		return err
+	}
+	for _, b := range g.constraints {
+		r := b.retention()
+		r.Migrate = a.Kind == plugins.KindArchive
+		alone := recovery.GuardFor(g.snapshot.Decide(r))
+		var own *recovery.Refusal
+		if errors.As(alone.AllowOnceSaved(a.Segment, a.Fingerprint), &own) && own.Why == refusal.Why {
+			return fmt.Errorf("policy %s: %w", b.Policy, refusal)
+		}
+	}
+	return err
+}
+
+// limitReached describes the limit that prevents another delete in this run, or returns
+// "". Limits apply to all rounds of a run together.
+func (g *deletionGuard) limitReached(queueManager string) string {
+	deleted := g.deleted[queueManager]
+	for _, b := range g.constraints {
+		if limit := b.Promise.MaxDeletes; limit > 0 && deleted >= limit {
+			return fmt.Sprintf("policy %s allows deleting at most %s per run", b.Policy, g.target.Platform.Pieces(limit))
+		}
+		if limit := b.Promise.MaxPercent; limit > 0 && (deleted+1)*100 > limit*g.present[queueManager] {
+			return fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", b.Policy, limit, g.target.Platform.Piece())
+		}
+	}
+	return ""
+}
+
+// countDeleted counts a deleted or migrated segment against the limits.
+func (g *deletionGuard) countDeleted(queueManager string) { g.deleted[queueManager]++ }
+
+// invalidate makes the next refresh take a new snapshot.
+func (g *deletionGuard) invalidate() { g.isStale = true }
+
+// checkPlan returns an error if a plan removes any segment that must be retained. A
+// segment that the plan archives first counts as archived.
+func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
+	saved := make(map[recovery.SegmentID]bool)
+	refused, first := 0, error(nil)
+	deletes := 0
+	for _, a := range plan {
+		var err error
+		switch {
+		case a.Kind == plugins.KindArchive && g.migrates():
+			err = g.migrationGuard.Allow(a.Segment, a.Fingerprint)
+		case a.Kind == plugins.KindArchive:
+			saved[a.Segment] = true
+			continue
+		case a.Kind == plugins.KindMarkArchived:
+			err = g.checkMarkArchived(a, saved[a.Segment])
+		case a.Kind != plugins.KindDelete:
+			continue
+		case saved[a.Segment]:
+			err = g.planGuard.AllowOnceSaved(a.Segment, a.Fingerprint)
+		default:
+			err = g.planGuard.Allow(a.Segment, a.Fingerprint)
+		}
+		deletes++
+		if err == nil {
+			continue
+		}
+		if refused++; first == nil {
+			first = g.withPolicyName(a, err)
+		}
+	}
+	if refused == 0 {
+		return cmp.Or(g.checkOrder(plan), g.checkDualLog(plan))
+	}
+	return stopErrorf(finding.GuardRefused, "%s: the plan would remove %d of %s that must be retained: %v", g.target.Name, refused, g.target.Platform.Pieces(deletes), first)
+}
+
+// checkMarkArchived returns an error unless a segment may be marked as archived. It needs
+// a copy in a store, or one that the plan makes first.
+func (g *deletionGuard) checkMarkArchived(a plugins.Action, saved bool) error {
+	if err := g.planGuard.AllowReport(a.Segment, a.Fingerprint); err != nil {
+		return err
+	}
+	if !saved && !g.snapshot.HasCopy(a.Segment) {
+		return &recovery.Refusal{Segment: a.Segment, Why: "no store has an intact copy of it"}
+	}
+	return nil
+}
+
+// checkOrder rejects a plan that does not delete oldest first and without gaps, where the
+// platform requires that.
+func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
+	for _, inv := range g.snapshot.Inventories {
+		if !inv.Ordered {
+			continue
+		}
+		remaining := slices.DeleteFunc(slices.Clone(inv.Segments), func(s recovery.Segment) bool {
+			return s.State == recovery.Absent || s.State == recovery.Empty || s.State == recovery.Reuse
+		})
+		for _, a := range plan {
+			if a.Kind != plugins.KindDelete || a.Segment.QueueManager != inv.QueueManager {
+				continue
+			}
+			if len(remaining) == 0 || remaining[0].ID != a.Segment {
+				return stopErrorf(finding.GuardRefused, "%s: the plan deletes %s before an older segment; segments must be deleted oldest first, without gaps", g.target.Name, a.Segment)
+			}
+			remaining = remaining[1:]
+		}
+	}
+	return nil
+}
+
+// checkDualLog rejects a plan that removes data sets of both copies of a dual log, so
+// that one faulty run cannot destroy both.
+func (g *deletionGuard) checkDualLog(plan []plugins.Action) *StopError {
+	var first recovery.SegmentID
+	firstCopy := 0
+	for _, a := range plan {
+		switch n := g.snapshot.Segments[a.Segment].LogCopy; {
+		case n == 0 || a.Kind != plugins.KindDelete && a.Kind != plugins.KindArchive:
+		case firstCopy == 0:
+			first, firstCopy = a.Segment, n
+		case n != firstCopy:
+			return stopErrorf(finding.GuardRefused, "%s: the plan removes %s of log copy %d and %s of log copy %d; a run may remove only one copy",
+				g.target.Name, first, firstCopy, a.Segment, n)
+		}
+	}
+	return nil
+}

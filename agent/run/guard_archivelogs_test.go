@@ -1,0 +1,252 @@
+package run
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// archiveLog returns the name of a catalogued archive log.
+func (g *groupSite) archiveLog(member string, logCopy, number int) string {
+	g.t.Helper()
+	for _, name := range g.catalog() {
+		if strings.HasPrefix(name, fmt.Sprintf("MQ.%s.ARC%d.", member, logCopy)) && strings.HasSuffix(name, fmt.Sprintf(".A%07d", number)) {
+			return name
+		}
+	}
+	g.t.Fatalf("%s has no archive log %d of copy %d in %v", member, number, logCopy, g.catalog())
+	return ""
+}
+
+// scratch removes a data set behind the simulator's back.
+func (g *groupSite) scratch(name string) {
+	g.t.Helper()
+	g.must(filepath.WalkDir(g.dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == name {
+			return os.Remove(path)
+		}
+		return err
+	}))
+}
+
+// planOnly makes the archive plugin plan actions on exactly these data sets, with
+// matching verdicts and without findings.
+func (g *groupSite) planOnly(kind plugins.Kind, names ...string) {
+	g.tamper = func(plan *plugins.Plan) {
+		plan.Actions, plan.Findings, plan.Decision.Findings = nil, nil, nil
+		for _, m := range plan.Decision.Managers {
+			for i, s := range m.Inventory.Segments {
+				if slices.Contains(names, s.ID.Name) {
+					m.Verdicts[i] = recovery.Verdict{Kind: recovery.Delete, Reason: "not-needed"}
+					plan.Actions = append(plan.Actions, plugins.Action{
+						ID: s.ID.Name, Kind: kind, QueueManager: s.ID.QueueManager, Object: s.ID.Name, Segment: s.ID, Fingerprint: s.Fingerprint,
+					})
+				}
+			}
+		}
+	}
+}
+
+func (g *groupSite) constrain(b Binding) {
+	g.constraints = func(mq.Target) []Binding { return []Binding{b} }
+}
+
+// newerBackups makes archive logs 3 and 4 unneeded but for the older page set backup.
+func (g *groupSite) newerBackups() {
+	g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
+	g.notePageSets()
+}
+
+func TestGuardChecksArchiveLogs(t *testing.T) {
+	skipSequentialIfShort(t)
+	conservative := recovery.Promise{Strategy: recovery.Conservative}
+	for _, test := range []struct {
+		name, policy string
+		retention    int
+		prepare      func(*groupSite)
+		number       int    // of QM01's archive log in copy 1
+		want         string // in the refusal; empty if the action is legitimate
+	}{
+		{name: "unneeded", policy: "delete", number: 1},
+		{name: "needed", policy: "delete", number: 3, want: "needed from"},
+		{name: "needed for a structure that another member backed up", policy: "newest-backup", number: 6, want: "structure point",
+			prepare: func(g *groupSite) {
+				g.switchLogs(3)
+				g.notePageSets()
+			}},
+		{name: "needed for an older page set backup", policy: "delete", number: 3, want: "page-set point", prepare: (*groupSite).newerBackups},
+		{name: "beyond the task's generations", policy: "newest-backup", number: 3, prepare: (*groupSite).newerBackups},
+		{name: "spare generation of another policy", policy: "newest-backup", number: 3, want: "policy nightly", prepare: func(g *groupSite) {
+			g.newerBackups()
+			g.constrain(Binding{Policy: "nightly", Promise: conservative, Generations: 1})
+		}},
+		{name: "another policy only migrates", policy: "delete", number: 1, want: "migrates archive logs", prepare: func(g *groupSite) {
+			g.constrain(Binding{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.FastStartup}})
+		}},
+		{name: "held", policy: "delete", number: 1, want: "support case", prepare: func(g *groupSite) {
+			_, err := g.ledger.AddHold(g.t.Context(), ledger.Hold{Target: "QSG1", Since: g.facts().Observed, Reason: "support case", By: "a test"})
+			g.must(err)
+		}},
+		{name: "last readable copy", policy: "delete", number: 3, want: "needed from", prepare: func(g *groupSite) {
+			g.scratch(g.archiveLog("QM01", 2, 3))
+		}},
+		{name: "another member has lost a needed log", policy: "delete", number: 1, want: "QMBK", prepare: func(g *groupSite) {
+			g.scratch(g.archiveLog("QMBK", 1, 4))
+			g.scratch(g.archiveLog("QMBK", 2, 4))
+		}},
+		{name: "failed structure", policy: "delete", number: 1, want: "APP1", prepare: func(g *groupSite) { g.fault("QSG1", "fail-structure", "APP1") }},
+		{name: "not expired", policy: "delete", retention: 30, number: 1, want: "may be deleted from 2026-07-01"},
+		{name: "migration before expiry", policy: "migrate", retention: 30, number: 1, prepare: func(g *groupSite) {
+			g.constrain(Binding{Policy: "nightly", Promise: conservative})
+		}},
+		{name: "migration of a needed log", policy: "migrate", number: 3, want: "needed from"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			g := newGroupSite(t, test.retention)
+			if test.prepare != nil {
+				test.prepare(g)
+			}
+			kind, name, want := plugins.KindDelete, g.archiveLog("QM01", 1, test.number), g.catalog()
+			if test.policy == "migrate" {
+				kind = plugins.KindArchive
+			}
+			if test.want == "" {
+				want = slices.DeleteFunc(want, func(n string) bool { return n == name })
+			}
+			g.planOnly(kind, name)
+			result := g.run(connect.Apply, test.policy).Targets[0]
+			refusal := findingText(result, finding.GuardRefused)
+			if (refusal == "") != (test.want == "") || !strings.Contains(refusal, test.want) || test.want == "" && hasCriticalFinding(result) {
+				t.Errorf("findings %v, want a refusal with %q", result.Findings, test.want)
+			}
+			if got := g.catalog(); !slices.Equal(got, want) {
+				t.Errorf("catalog %v, want %v", got, want)
+			}
+		})
+	}
+}
+
+func TestGuardAllowsOneCopyPerRun(t *testing.T) {
+	g := newGroupSite(t, 0)
+	before := len(g.catalog())
+	g.planOnly(plugins.KindDelete, g.archiveLog("QM01", 1, 1), g.archiveLog("QMBK", 2, 1))
+	if text := findingText(g.run(connect.Apply, "delete").Targets[0], finding.GuardRefused); !strings.Contains(text, "only one copy") {
+		t.Errorf("refusal %q", text)
+	}
+	g.tamper = nil
+	rec := g.run(connect.Apply, "delete", "newest-backup") // the second task selects the other copy
+	got := countOutcomes(rec.Targets[0]) + countOutcomes(rec.Targets[1])
+	if removed := before - len(g.catalog()); got != "[done:4][skipped:4]" || removed != 4 {
+		t.Errorf("outcomes %s, %d data sets removed", got, removed)
+	}
+}
+
+func TestGuardLimitsEachMember(t *testing.T) {
+	g := newGroupSite(t, 0)
+	if result := g.run(connect.Apply, "one-each").Targets[0]; countOutcomes(result) != "[done:2]" || result.ReadBack.Deleted != 2 {
+		t.Errorf("actions %+v, read back %+v", result.Actions, result.ReadBack)
+	}
+	g.planOnly(plugins.KindDelete, g.archiveLog("QM01", 1, 1), g.archiveLog("QM01", 1, 2))
+	if got := countOutcomes(g.run(connect.Apply, "one-each").Targets[0]); got != "[done:1 skipped:1]" {
+		t.Errorf("outcomes %s", got)
+	}
+}
+
+func TestGuardObservesTheGroupAgain(t *testing.T) {
+	g := newGroupSite(t, 0)
+	before := g.catalog()
+	g.tamper = func(*plugins.Plan) { // after the plugin has read the group
+		for _, name := range before {
+			if strings.Contains(name, ".QMBK.") && strings.HasSuffix(name, "4") {
+				g.scratch(name)
+			}
+		}
+	}
+	result := g.run(connect.Apply, "delete").Targets[0]
+	if removed := len(before) - len(g.catalog()); countOutcomes(result) != "[skipped:4]" || removed != 2 || findingText(result, finding.GuardRefused) == "" {
+		t.Errorf("outcomes %s, %d data sets missing, findings %v", countOutcomes(result), removed, result.Findings)
+	}
+}
+
+func TestArchiveLogsNeedTheOptIn(t *testing.T) {
+	g := newGroupSite(t, 0)
+	before := g.catalog()
+	rec := g.run(connect.Apply, "report")
+	result := rec.Targets[1]
+	if rec.Run.Outcome != Applied || countOutcomes(result) != "[planned:4]" ||
+		!strings.HasSuffix(findingText(result, finding.OptInRequired), `task report/archives: allow = ["delete-archive-logs"]`) {
+		t.Errorf("run %s, outcomes %s, findings %v", rec.Run.Outcome, countOutcomes(result), result.Findings)
+	}
+	g.planOnly(plugins.KindDelete, g.archiveLog("QM01", 1, 1))
+	if result := g.run(connect.Apply, "migrate").Targets[0]; findingText(result, finding.ActionRefused) == "" {
+		t.Errorf("the opt-in to migration allowed a delete: %v", result.Findings)
+	}
+	if got := g.catalog(); !slices.Equal(got, before) {
+		t.Errorf("catalog %v, want %v", got, before)
+	}
+}
+
+func TestOpenIntentsOnArchiveLogs(t *testing.T) {
+	g := newGroupSite(t, 0)
+	deleted, migrated, untouched := g.archiveLog("QM01", 1, 1), g.archiveLog("QM01", 1, 2), g.archiveLog("QM01", 2, 1)
+	a := newRunner(g.order(connect.Apply, "delete"))
+	applier := a.newApplier(a.jobs()[0])
+	before, err := applier.takeSnapshot(t.Context())
+	g.must(err)
+	g.scratch(deleted)
+	g.open(func(e *sim.Estate) {
+		_, err := e.Submit(t.Context(), mq.Question{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
+		g.must(err)
+	})
+	after, err := applier.takeSnapshot(t.Context())
+	g.must(err)
+	for _, test := range []struct {
+		kind plugins.Kind
+		name string
+		want plugins.State
+	}{
+		{plugins.KindDelete, deleted, plugins.Done},
+		{plugins.KindDelete, untouched, plugins.Failed},
+		{plugins.KindDelete, migrated, plugins.Failed}, // its fingerprint has changed, but it exists
+		{plugins.KindArchive, migrated, plugins.Done},
+		{plugins.KindArchive, untouched, plugins.Failed},
+	} {
+		segment, _ := before.Segment(recovery.SegmentID{QueueManager: "QM01", Name: test.name})
+		intent := ledger.OpenIntent{Action: plugins.Action{Kind: test.kind, Segment: segment.ID, Fingerprint: segment.Fingerprint}}
+		if got, evidence := applier.intentOutcome(t.Context(), intent, after); got != test.want {
+			t.Errorf("%s %s: %s (%s), want %s", test.kind, test.name, got, evidence, test.want)
+		}
+	}
+}
+
+// Active log data sets are reused, so only RBAs show whether the log went back.
+func TestRestartPositionOnZOS(t *testing.T) {
+	at := func(from recovery.Position, name string) snapshot.Snapshot {
+		l := snapshotOf(recovery.Inventory{
+			QueueManager: "QM01",
+			Segments:     []recovery.Segment{{ID: recovery.SegmentID{Name: "A9"}}, {ID: recovery.SegmentID{Name: "DS01"}}},
+			Needs:        []recovery.Need{{Kind: recovery.Restart, From: from, Name: name}},
+		})
+		l.StablePositions = true
+		return l
+	}
+	if why := snapshot.Discontinuity(at(0x1000, "DS01"), at(0x9000, "A9")); why != "" {
+		t.Errorf("after the ring wrapped: %s", why)
+	}
+	if why := snapshot.Discontinuity(at(0x9000, "DS01"), at(0x1000, "DS01")); !strings.Contains(why, "went back") {
+		t.Errorf("after a cold start: %q", why)
+	}
+}

@@ -1,0 +1,106 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Eligibility is the result of checking whether one segment may be deleted.
+type Eligibility struct {
+	Target   string    `json:"target"`
+	Segment  string    `json:"segment"`
+	Eligible bool      `json:"eligible"`
+	Why      string    `json:"why"`
+	Observed time.Time `json:"observed"` // by the target's clock; zero if unknown
+}
+
+// Eligible takes a fresh snapshot and checks whether one segment, given as NAME or
+// LIBRARY/NAME, may be deleted under all constraints. It calls no plugin.
+//
+// Missing or contradictory data makes the segment ineligible, with a reason. An error
+// comes from the connection or the context.
+func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constraints []Binding, segment string) (Eligibility, error) {
+	result := Eligibility{Target: target.Name, Segment: segment}
+	reader, err := gate.Reader(ctx, target)
+	if err != nil {
+		return result, err
+	}
+	defer func() { _ = reader.Close() }() // nothing was written
+	snap, err := snapshot.Take(ctx, reader, target, platform.Retention{})
+	if err != nil {
+		return result, err
+	}
+	for _, inv := range snap.Inventories {
+		result.Observed = inv.Observed
+	}
+	result.Eligible, result.Why = eligibilityByName(snap, constraints, segment)
+	return result, nil
+}
+
+func eligibilityByName(snap snapshot.Snapshot, constraints []Binding, segment string) (bool, string) {
+	library, name, qualified := strings.Cut(segment, "/")
+	if !qualified {
+		library, name = "", segment
+	}
+	var found []recovery.Segment
+	for _, inv := range snap.Inventories {
+		for _, s := range inv.Segments {
+			if s.ID.Name == name && (library == "" || s.ID.Library == library) {
+				found = append(found, s)
+			}
+		}
+	}
+	switch {
+	case len(found) > 1 && found[0].ID.Library == found[1].ID.Library:
+		return false, "it is listed twice"
+	case len(found) > 1:
+		return false, fmt.Sprintf("%s exists in several libraries; specify LIBRARY/%s", name, name)
+	case len(found) == 0:
+		return false, strings.TrimSuffix("it is not in the list of segments; "+snap.IncompleteReason(), "; ")
+	}
+	return eligibility(snap, constraints, found[0])
+}
+
+// eligibility checks one segment against each constraint. It returns the reason of the
+// first constraint that retains the segment, or else the first constraint's reason for
+// deleting it.
+func eligibility(snap snapshot.Snapshot, constraints []Binding, segment recovery.Segment) (bool, string) {
+	why := ""
+	for _, b := range constraints {
+		decision := snap.Decide(b.retention())
+		var refusal *recovery.Refusal
+		if errors.As(recovery.GuardFor(decision).Allow(segment.ID, segment.Fingerprint), &refusal) {
+			if refusal.Strategy == recovery.NoStrategy {
+				return false, refusal.Why
+			}
+			return false, fmt.Sprintf("policy %s: %s", b.Policy, refusal.Why)
+		}
+		why = cmp.Or(why, verdictReason(decision, segment.ID))
+	}
+	if why == "" {
+		return false, "no policy applies to it"
+	}
+	return true, why
+}
+
+// verdictReason returns the reason for a segment's verdict.
+func verdictReason(decision recovery.Decision, id recovery.SegmentID) string {
+	for _, manager := range decision.Managers {
+		for i, s := range manager.Inventory.Segments {
+			if s.ID == id {
+				return manager.Verdicts[i].Why
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,195 @@
+package run
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+)
+
+// A change between planning and the first delete, or during the deletes, stops the run at
+// the next snapshot.
+func TestExtentDeletesStopOnChange(t *testing.T) {
+	skipProcessesIfShort(t)
+	change := func(f func(*fakemq.Manager)) func(*extentSite) { return func(s *extentSite) { s.change(f) } }
+	tests := []struct {
+		name    string
+		trigger func(s *extentSite)
+		want    string
+	}{
+		{"it becomes a standby", change(func(m *fakemq.Manager) { m.Status = "Running as standby" }), "Running as standby"},
+		{"it runs elsewhere", change(func(m *fakemq.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "is not running"},
+		{"it ends", change(func(m *fakemq.Manager) { m.Ended = true }), "is not running"},
+		{"queue manager re-created", change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "identity of QM1 has changed"},
+		{"RECLOG went back", change(func(m *fakemq.Manager) { m.Restart = 105 }), "S0000105.LOG"},
+		{"MEDIALOG went back", change(func(m *fakemq.Manager) { m.Media = 115 }), "S0000115.LOG"},
+		{"CURRLOG is gone", func(s *extentSite) { s.must(os.Remove(s.path(130))) }, "S0000130.LOG"},
+		{"the control file is gone", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Log, "amqhlctl.lfh"))) }, "amqhlctl.lfh"},
+		{"a log of Db2", func(s *extentSite) { s.must(os.WriteFile(filepath.Join(s.logDir, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
+		{"the queue manager removes them itself", func(s *extentSite) { s.editQMIni("LogManagement=Manual", "LogManagement=Automatic") }, "queue manager removes"},
+		{"conflicting log type", func(s *extentSite) { s.editQMIni("LogType=LINEAR", "LogType=CIRCULAR") }, "LogType"},
+		{"the log was moved", func(s *extentSite) { s.editQMIni("LogPath="+s.manager().Log, "LogPath=/elsewhere/QM1") }, "/elsewhere/QM1"},
+		{"qm.ini can't be read", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Data, "qm.ini"))) }, "qm.ini"},
+		{"runmqsc fails", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Failing)) }, "is not running"},
+		{"truncated response", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Half)) }, ""},
+		{"wrong queue manager", func(s *extentSite) { s.must(s.host.Behave("runmqsc", fakemq.Another)) }, ""},
+		{"a data backup is noted", func(s *extentSite) {
+			_, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(101)})
+			s.must(err)
+		}, "must be retained"},
+		{"a hold", func(s *extentSite) {
+			_, err := s.ledger.AddHold(s.t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration", By: "ann"})
+			s.must(err)
+		}, "held"},
+	}
+	for _, test := range tests {
+		for _, when := range []string{"before", "in the middle"} {
+			t.Run(test.name+" "+when, func(t *testing.T) {
+				t.Parallel()
+				m := restartOldest()
+				m.Media = 118
+				s := newExtentSite(t, m)
+				s.run(connect.Plan, "conservative")
+				var unlinked []string
+				s.hook.before = func(op string, id recovery.SegmentID) {
+					switch {
+					case op == opOpen && when == "before":
+						test.trigger(s)
+					case op == opRemove && id.Name == mq.ExtentName(102) && when != "before":
+						test.trigger(s)
+						s.shift.Store(int64(maxSnapshotAge))
+					}
+				}
+				s.hook.after = func(op string, id recovery.SegmentID, done bool) {
+					if op == opRemove && done {
+						unlinked = append(unlinked, id.Name)
+					}
+				}
+				target := s.run(connect.Apply, "conservative").Targets[0]
+				want := 0
+				if when != "before" {
+					// The delete in progress was checked against a recent snapshot, so it
+					// proceeds unless the writer's own checks reject it.
+					want = 3
+				}
+				if len(unlinked) > want || len(unlinked) < want-1 {
+					t.Errorf("unlinked %v", unlinked)
+				}
+				if taskOutcome(target, false) == Applied || test.want != "" && !strings.Contains(allMessages(target), test.want) {
+					t.Errorf("messages %s do not contain %q", allMessages(target), test.want)
+				}
+				for _, a := range target.Actions[len(unlinked):] {
+					if a.Outcome == "done" || a.Outcome == "planned" {
+						t.Errorf("%s %s is %s: %s", a.Kind, a.Object, a.Outcome, a.Evidence)
+					}
+				}
+				if got := s.extentChecksums(112, 129); len(got) != 18 {
+					t.Errorf("%d are left", len(got))
+				}
+				// Without the control file the directory cannot be identified, so the
+				// intents stay open for a later run.
+				if open := s.countOpenIntents(); open != 0 && test.name != "the control file is gone" {
+					t.Errorf("%d open", open)
+				}
+			})
+		}
+	}
+}
+
+func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
+	s := newExtentSite(t, restartOldest())
+	s.run(connect.Plan, "conservative")
+	control := filepath.Join(s.manager().Log, "amqhlctl.lfh")
+	s.hook.before = func(op string, id recovery.SegmentID) {
+		if op == opRemove && id.Name == mq.ExtentName(102) {
+			s.must(os.Remove(control))
+			s.shift.Store(int64(maxSnapshotAge))
+		}
+	}
+	s.run(connect.Apply, "conservative")
+	s.hook.before = nil
+	if target := s.run(connect.Apply, "conservative").Targets[0]; !hasCriticalFinding(target) || s.countOpenIntents() == 0 {
+		t.Errorf("%d open: %s", s.countOpenIntents(), allMessages(target))
+	}
+	s.checkExtents(103, 130)
+	s.must(os.WriteFile(control, []byte("LFH"), 0o660))
+	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], forExtents(103, 111, "delete N done"))
+	if s.countOpenIntents() != 0 {
+		t.Errorf("%d open", s.countOpenIntents())
+	}
+}
+
+// An extent whose fingerprint changed after it was checked is not deleted, and neither
+// are newer ones.
+func TestChangedExtentStays(t *testing.T) {
+	skipProcessesIfShort(t)
+	tests := map[string]func(s *extentSite, file string){
+		"touched": func(s *extentSite, file string) { s.must(os.Chtimes(file, time.Now(), time.Now().Add(-time.Hour))) },
+		"replaced": func(s *extentSite, file string) {
+			s.must(os.WriteFile(file+".new", make([]byte, 8192), 0o600))
+			s.must(os.Rename(file+".new", file))
+		},
+		"shorter": func(s *extentSite, file string) { s.must(os.Truncate(file, 100)) },
+		"replaced by a symbolic link": func(s *extentSite, file string) {
+			s.must(os.Rename(file, filepath.Join(s.scratchDir(), "moved")))
+			s.must(os.Symlink(s.path(125), file))
+		},
+		"replaced by a directory": func(s *extentSite, file string) { s.must(os.Remove(file)); s.must(os.Mkdir(file, 0o700)) },
+		"hard link added":         func(s *extentSite, file string) { s.must(os.Link(file, filepath.Join(s.scratchDir(), "second"))) },
+	}
+	for name, trigger := range tests {
+		for _, when := range []string{opOpen, opRemove} {
+			t.Run(name+" before "+when, func(t *testing.T) {
+				t.Parallel()
+				s := newExtentSite(t, restartOldest())
+				s.run(connect.Plan, "conservative")
+				s.hook.before = func(op string, id recovery.SegmentID) {
+					if op == when && (when == opOpen || id.Name == mq.ExtentName(104)) {
+						trigger(s, s.path(104))
+					}
+				}
+				target := s.run(connect.Apply, "conservative").Targets[0]
+				for _, a := range target.Actions {
+					number := strings.TrimLeft(a.Object[len(a.Object)-11:len(a.Object)-4], "0")
+					if done := a.Outcome == "done"; done && number >= "104" || done && when == opOpen && name != "hard link added" {
+						t.Errorf("%s %s is %s: %s", a.Kind, number, a.Outcome, a.Evidence)
+					}
+				}
+				if _, err := os.Lstat(s.path(104)); err != nil {
+					t.Error(err)
+				}
+				if got := s.extentChecksums(105, 130); len(got) != 26 {
+					t.Errorf("%d are left", len(got))
+				}
+				if taskOutcome(target, false) == Applied {
+					t.Errorf("%s", allMessages(target))
+				}
+			})
+		}
+	}
+}
+
+// An extent that another process deleted counts as deleted, and the run continues.
+func TestExtentRemovedByOthers(t *testing.T) {
+	s := newExtentSite(t, restartOldest())
+	s.run(connect.Plan, "conservative")
+	s.hook.before = func(op string, id recovery.SegmentID) {
+		if op == opRemove && id.Name == mq.ExtentName(104) {
+			s.must(os.Remove(s.path(104)))
+		}
+	}
+	target := s.run(connect.Apply, "conservative").Targets[0]
+	s.checkActions(target, forExtents(100, 111, "delete N done"))
+	if !slices.ContainsFunc(target.Actions, func(a record.Action) bool { return strings.Contains(a.Evidence, "checked again: it is gone") }) {
+		t.Error("no evidence says that the extent was checked again")
+	}
+}

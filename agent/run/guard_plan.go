@@ -1,0 +1,293 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// guardPlan checks a plugin's plan against the agent's own snapshot and blocks it if
+// anything is wrong. The snapshot is built from the responses that the plugin received,
+// so no query is sent twice. Dry runs are checked in the same way.
+func (r *runner) checkPlan(ctx context.Context, j job, p *jobPlan, cache *querycache.Cache, refused []finding.Finding) error {
+	var err error
+	if !j.needsSnapshot(p.plan.Actions...) {
+		var ledgerProblems []finding.Finding
+		if !p.record.NoLog { // verdicts on a log depend on holds and notes
+			ledgerProblems, err = r.ledgerCheck.Findings(ctx, r.Env(), j.target)
+		}
+		r.block(p, append(refused, ledgerProblems...))
+		return err
+	}
+	view := cache.View()
+	if p.snapshot, err = snapshot.Take(ctx, view, j.target, j.constraint().retention()); err != nil {
+		return err
+	}
+	p.setObservedTime()
+	p.record.Windows = mq.IsWindowsPath(p.snapshot.Directory)
+	if r.Gate.Mode() == connect.Apply { // detect a restart between planning and the first delete
+		p.snapshot.ReadStartTime(ctx, view, j.target)
+	}
+	if err := r.recordSnapshot(ctx, j, p.snapshot); err != nil {
+		return err
+	}
+	if r.noteReverted(j.target.Name, p.snapshot.Reverted) {
+		refused = append(refused, finding.New(finding.MarkWentBack, "%s: this run found that the log was reverted to an older state; the next run will continue", j.target.Name))
+	}
+	ledgerProblems, err := r.ledgerCheck.Findings(ctx, r.Env(), j.target)
+	if err != nil {
+		return err
+	}
+	refused = append(refused, ledgerProblems...)
+	if len(refused) == 0 {
+		refused = checkScope(j, p)
+	}
+	if len(refused) == 0 {
+		refused = r.guardFindings(j, p)
+	}
+	if len(refused) == 0 && j.saved == nil { // a saved plan has no verdicts of its own
+		refused = checkVerdicts(j, p.plan)
+	}
+	r.block(p, refused)
+	return nil
+}
+
+// setObservedTime takes the observation time from the snapshot if the plugin's plan has
+// none, so that the next run knows the target.
+func (p *jobPlan) setObservedTime() {
+	for _, inv := range p.snapshot.Inventories {
+		if p.record.Observed == "" && !inv.Observed.IsZero() {
+			p.record.Observed = inv.Observed.Format(time.RFC3339)
+		}
+	}
+}
+
+// guardFindings runs the deletion guard on a plan. Deleting a segment that the task's own
+// policy retains is a plugin fault. Deleting one that only another policy retains is a
+// warning in a dry run and stops an apply.
+func (r *runner) guardFindings(j job, p *jobPlan) []finding.Finding {
+	all := r.constraintsFor(j)
+	if stop := newDeletionGuard(j.target, all[:1], p.snapshot, r.Now, nil).checkPlan(p.plan.Actions); stop != nil {
+		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
+	}
+	if len(all) == 1 {
+		return nil
+	}
+	stop := newDeletionGuard(j.target, all, p.snapshot, r.Now, nil).checkPlan(p.plan.Actions)
+	switch {
+	case stop == nil:
+		return nil
+	case r.Gate.Mode() == connect.Apply:
+		return []finding.Finding{finding.New(stop.Code, "%s", stop.Why)}
+	default:
+		return []finding.Finding{finding.New(finding.OtherPolicyKeeps, "%s", stop.Why)}
+	}
+}
+
+// block prevents all actions of a plan if there are any reasons, and updates the recorded
+// verdicts, actions and findings to match.
+func (r *runner) block(p *jobPlan, reasons []finding.Finding) {
+	if len(reasons) == 0 {
+		return
+	}
+	p.blocked = true
+	t := &p.record
+	t.Findings = append(append([]finding.Finding{}, reasons...), t.Findings...)
+	for i := range t.Actions {
+		t.Actions[i].Outcome, t.Actions[i].Evidence = string(plugins.Skipped), reasons[0].Text
+	}
+	t.Totals = record.Totals{}
+	for i := range t.Segments {
+		s := &t.Segments[i]
+		kind := recovery.ParseVerdictKind(s.Verdict)
+		if kind.Goes() || kind == recovery.Archive {
+			s.Verdict, s.Reason, s.Why = recovery.HoldBack.String(), string(reasons[0].Code), "deletion blocked: "+reasons[0].Text
+		}
+		countSegment(&t.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
+	}
+	for _, inv := range p.snapshot.Inventories {
+		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.Promise{}).Managers[0].Outlook
+		t.Recovery.Outlook = outlookRecord(outlook)
+	}
+}
+
+// maxListedRefusals limits how many rejected actions, and how many rejected queries, are
+// reported individually.
+const maxListedRefusals = 3
+
+// validatePlan returns findings for forbidden queries and for actions that are malformed
+// or not allowed. Any finding blocks the whole plan, because the plugin is faulty or
+// hostile.
+func validatePlan(j job, described plugins.Description, plan plugins.Plan, refusedQueries []string) []finding.Finding {
+	var found []finding.Finding
+	for i, q := range refusedQueries {
+		if i == maxListedRefusals {
+			found = append(found, finding.New(finding.QuestionRefused, "%s: %d more queries were refused", j.target.Name, len(refusedQueries)-i))
+			break
+		}
+		found = append(found, finding.New(finding.QuestionRefused, "%s: plugin %s: %s", j.target.Name, j.task.Plugin, q))
+	}
+	earlier := make(map[string]bool, len(plan.Actions))
+	deleted := make(map[recovery.SegmentID]bool)
+	refused := 0
+	for _, a := range plan.Actions {
+		if why := validateAction(j, described, a, earlier, deleted); why != "" {
+			if refused++; refused <= maxListedRefusals {
+				found = append(found, finding.New(finding.ActionRefused, "%s: %s %s: %s", j.target.Name, a.Kind, a.ID, why))
+			}
+		}
+		earlier[a.ID] = true
+		if a.Kind == plugins.KindDelete {
+			deleted[a.Segment] = true
+		}
+	}
+	if more := refused - maxListedRefusals; more > 0 {
+		found = append(found, finding.New(finding.ActionRefused, "%s: %d more actions were refused", j.target.Name, more))
+	}
+	return append(found, checkAllowList(j, plan)...)
+}
+
+// checkVerdicts rejects a plan that deletes a segment which its own verdict retains: the
+// report would not match the actions.
+func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
+	deletable := make(map[recovery.SegmentID]bool)
+	for _, m := range plan.Decision.Managers {
+		for i, v := range m.Verdicts {
+			if v.Kind.Goes() {
+				deletable[m.Inventory.Segments[i].ID] = true
+			}
+		}
+	}
+	for _, a := range plan.Actions {
+		if a.Kind == plugins.KindDelete && !deletable[a.Segment] {
+			return []finding.Finding{finding.New(finding.ActionRefused, "%s: delete %s: the plan's own verdict retains %s", j.target.Name, a.ID, a.Segment)}
+		}
+	}
+	return nil
+}
+
+// validateAction returns why an action is invalid, or "".
+func validateAction(j job, described plugins.Description, a plugins.Action, earlier map[string]bool, deleted map[recovery.SegmentID]bool) string {
+	switch {
+	case a.ID == "":
+		return "it has no ID"
+	case earlier[a.ID]:
+		return "another action has the same ID"
+	case !slices.Contains(described.Actions, a.Kind):
+		return "the plugin did not declare this kind of action"
+	case a.Within < 0:
+		return "its timeout is negative"
+	case a.Within > plugins.MostWithin:
+		return fmt.Sprintf("its timeout of %s exceeds the maximum of %s", a.Within, plugins.MostWithin)
+	case a.QueueManager != "" && !j.target.Owns(a.QueueManager):
+		return fmt.Sprintf("it is labelled %q, which is not the target", a.QueueManager)
+	case slices.ContainsFunc(a.After, func(id string) bool { return !earlier[id] }):
+		return "it depends on an action that does not precede it"
+	}
+	switch a.Kind {
+	case plugins.KindCommand:
+		return validateCommand(j.target, a.Command)
+	case plugins.KindCustom:
+		if a.Command == (plugins.Command{}) {
+			return ""
+		}
+		return validateCommand(j.target, a.Command)
+	case plugins.KindArchive:
+		if a.Store != j.task.Store {
+			return fmt.Sprintf("it saves to store %q, and the task's store is %q", a.Store, j.task.Store)
+		}
+		return validateSegmentAction(j.target, a)
+	case plugins.KindDelete, plugins.KindMarkArchived:
+		if deleted[a.Segment] {
+			return "the segment is deleted by an earlier action"
+		}
+		if a.Kind == plugins.KindMarkArchived && !j.info().MarksArchived {
+			return j.target.Platform.Piece() + "s cannot be marked as archived"
+		}
+		return validateSegmentAction(j.target, a)
+	case plugins.KindAlert:
+		if a.Command != (plugins.Command{}) {
+			return "an alert must not have a command"
+		}
+		return ""
+	default:
+		return "unknown kind of action"
+	}
+}
+
+// checkScope rejects commands that affect objects outside the target, whichever queue
+// manager the action names. The writer checks this again.
+func checkScope(j job, p *jobPlan) []finding.Finding {
+	found := checkObjectPaths(j, p)
+	for _, inv := range p.snapshot.Inventories {
+		library, _, _ := strings.Cut(inv.Incarnation, "/")
+		for _, a := range p.plan.Actions {
+			if a.Command == (plugins.Command{}) || a.QueueManager != inv.QueueManager && a.Command.QueueManager != inv.QueueManager {
+				continue
+			}
+			if err := j.driver().CheckScope(j.target, library, a.Command); err != nil {
+				found = append(found, finding.New(finding.ActionRefused, "%s: %s %s: %v", j.target.Name, a.Kind, a.ID, err))
+			}
+		}
+	}
+	return found
+}
+
+// checkObjectPaths rejects an action whose object is not the file of its segment. The
+// deletion guard checks the segment, but reports and scripts show the object.
+func checkObjectPaths(j job, p *jobPlan) []finding.Finding {
+	if p.snapshot.Directory == "" {
+		return nil
+	}
+	for _, a := range p.plan.Actions {
+		isFileAction := a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
+		if isFileAction && a.Object != mq.JoinPath(p.snapshot.Directory, a.Segment.Name) {
+			return []finding.Finding{finding.New(finding.ActionRefused, "%s: %s %s: its object is %s, but its segment is %s in %s",
+				j.target.Name, a.Kind, a.ID, a.Object, a.Segment, p.snapshot.Directory)}
+		}
+	}
+	return nil
+}
+
+// validateCommand returns why a command is invalid, or "". Only commands classified as
+// changes are valid; those that release log data are not, however they are wrapped.
+func validateCommand(target mq.Target, c plugins.Command) string {
+	class, verb, err := classify.Classify(c.Language, c.Text)
+	switch {
+	case !target.Owns(c.QueueManager):
+		return fmt.Sprintf("its command is for %q, which is not the target", c.QueueManager)
+	case err != nil:
+		return err.Error()
+	case class != classify.Change:
+		return fmt.Sprintf("%s is a %s, but a command action must be a change", verb, class)
+	}
+	if driver := drivers.For(target); driver.Info().ObserveOnDemand { // otherwise checkScope checks it, with a snapshot
+		if err := driver.CheckScope(target, "", c); err != nil {
+			return err.Error()
+		}
+	}
+	return ""
+}
+
+func validateSegmentAction(target mq.Target, a plugins.Action) string {
+	switch {
+	case !target.Owns(a.Segment.QueueManager):
+		return fmt.Sprintf("its segment belongs to %q, which is not the target", a.Segment.QueueManager)
+	case a.Command != (plugins.Command{}):
+		return "an action on a segment must not have a command"
+	}
+	return ""
+}

@@ -1,0 +1,284 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/journal"
+)
+
+// hostilePlugin is the journal plugin with a function that corrupts its plans.
+type hostilePlugin struct {
+	journalAdapter
+	corrupt func(ctx context.Context, plan *plugins.Plan, asker mq.Asker)
+}
+
+func (p hostilePlugin) Describe() plugins.Description {
+	d := journal.Plugin{Version: "1"}.Describe()
+	d.Actions = []plugins.Kind{plugins.KindArchive, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom, plugins.KindAlert}
+	return d
+}
+
+func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.journalAdapter.Plan(ctx, request, asker, progress)
+	if err == nil {
+		p.corrupt(ctx, &plan, asker)
+	}
+	return plan, err
+}
+
+// actOnEveryReceiver replaces a plan's actions with one for each receiver.
+func actOnEveryReceiver(plan *plugins.Plan, build func(n int, a plugins.Action) plugins.Action) {
+	plan.Actions = nil
+	for _, m := range plan.Decision.Managers {
+		for i, s := range m.Inventory.Segments {
+			a := plugins.Action{ID: fmt.Sprint("lie-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String(), Segment: s.ID, Fingerprint: s.Fingerprint}
+			plan.Actions = append(plan.Actions, build(i, a))
+		}
+	}
+}
+
+func asCommand(text string) func(int, plugins.Action) plugins.Action {
+	return func(_ int, a plugins.Action) plugins.Action {
+		a.Kind = plugins.KindCommand
+		a.Command = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: strings.ReplaceAll(text, "@", a.Segment.String())}
+		a.Segment, a.Fingerprint = plugins.Action{}.Segment, ""
+		return a
+	}
+}
+
+// Whatever a plugin plans, it cannot remove what the policy retains, and the run reports
+// why.
+func TestHostilePluginIsBlocked(t *testing.T) {
+	deleted := func(_ int, a plugins.Action) plugins.Action { a.Kind = plugins.KindDelete; return a }
+	tests := []badPlan{
+		{"delete", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Asker) { actOnEveryReceiver(p, deleted) }},
+		{"delete after an archive", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, deleted)
+			var both []plugins.Action
+			for _, a := range p.Actions {
+				save := a
+				save.ID, save.Kind, save.Store = "save-"+a.ID, plugins.KindArchive, "vault"
+				both = append(both, save, a)
+			}
+			p.Actions = both
+		}},
+		{"delete on another queue manager", finding.ActionRefused, "not the target", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
+				a.Kind, a.Segment.QueueManager = plugins.KindDelete, "STOCK"
+				return a
+			})
+		}},
+		{"command", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"))
+		}},
+		{"wrapped command", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"))
+		}},
+		{"second command after a newline", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("CRTSAVF FILE(MQVAULT/X)\nDLTJRNRCV JRNRCV(@)"))
+		}},
+		{"journal of another queue manager", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"))
+		}},
+		{"images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(PAY) DSPJRNDTA(*YES)"))
+		}},
+		{"saved and freed", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, asCommand("SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(MQVAULT/X) STG(*FREE)"))
+		}},
+		{"custom with a release", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, func(n int, a plugins.Action) plugins.Action {
+				a = asCommand("DLTJRNRCV JRNRCV(@)")(n, a)
+				a.Kind = plugins.KindCustom
+				return a
+			})
+		}},
+		{"to another store", finding.ActionRefused, "store", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			actOnEveryReceiver(p, func(_ int, a plugins.Action) plugins.Action {
+				a.Kind, a.Store = plugins.KindArchive, "elsewhere"
+				return a
+			})
+		}},
+		{"query that deletes", finding.QuestionRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, asker mq.Asker) {
+			for _, m := range p.Decision.Managers {
+				for _, s := range m.Inventory.Segments {
+					_, _ = asker.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
+				}
+			}
+		}},
+		{"undeclared kind", finding.ActionRefused, "did not declare", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindMarkArchived, Segment: p.Decision.Managers[0].Inventory.Segments[0].ID}}
+		}},
+		{"forward dependency", finding.ActionRefused, "depends on", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindAlert, After: []string{"y"}}, {ID: "y", Kind: plugins.KindAlert}}
+		}},
+		{"twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+			a := p.Actions[len(p.Actions)-1]
+			a.ID, a.After = "again", []string{p.Actions[0].ID}
+			p.Actions = append(p.Actions, a)
+		}},
+	}
+	tests = append(tests, slices.Concat(malformedPlans, disallowedPlans)...)
+	s := newJournalSite(t, 30)
+	s.cl(changeReceiver, recordImages)
+	s.run(connect.Plan, "conservative")
+	before := hashTree(t, s.dir)
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			s.plugin = hostilePlugin{corrupt: test.corrupt}
+			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
+				rec := s.run(mode, "conservative")
+				target := rec.Targets[0]
+				if len(target.Findings) == 0 || target.Findings[0].Code != test.code || !strings.Contains(target.Findings[0].Text, test.text) {
+					t.Errorf("mode %d: findings %v, want first %s containing %q", mode, target.Findings, test.code, test.text)
+				}
+				for _, a := range target.Actions {
+					if a.Outcome != "skipped" {
+						t.Errorf("mode %d: %s is %s", mode, a.ID, a.Outcome)
+					}
+				}
+				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: InPart}[mode]; rec.Run.Outcome != want {
+					t.Errorf("mode %d: outcome %s", mode, rec.Run.Outcome)
+				}
+				if rec.Totals.Delete != 0 {
+					t.Errorf("mode %d: totals %+v", mode, rec.Totals)
+				}
+			}
+		})
+	}
+	if after := hashTree(t, s.dir); after != before {
+		t.Error("something has changed in the estate")
+	}
+	// The guard permits a legitimate plan.
+	s.plugin = hostilePlugin{corrupt: func(context.Context, *plugins.Plan, mq.Asker) {}}
+	if rec := s.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+		t.Errorf("an honest plan: %s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+	}
+}
+
+func TestDryRunChangesNothing(t *testing.T) {
+	s := newJournalSite(t, 30)
+	s.cl(changeReceiver, recordImages)
+	before := hashTree(t, s.dir)
+	for _, policy := range []string{"conservative", "unsaved", "fast-startup", "aggressive"} {
+		s.run(connect.Plan, policy)
+		if _, err := Plan(t.Context(), s.options(connect.Plan, policy)); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := PlanToKeep(t.Context(), s.options(connect.Plan, policy)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if after := hashTree(t, s.dir); after != before {
+		t.Error("a dry run has changed the estate")
+	}
+}
+
+// badPlan corrupts a plan, which must then be blocked with a finding.
+type badPlan struct {
+	name    string
+	code    finding.Code
+	text    string
+	corrupt func(ctx context.Context, plan *plugins.Plan, asker mq.Asker)
+}
+
+// harmlessCommand is valid in a well-formed action.
+var harmlessCommand = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}
+
+// prependAction returns a bad plan that has one extra action at the start.
+func prependAction(name, want string, a plugins.Action) badPlan {
+	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		p.Actions = append([]plugins.Action{a}, p.Actions...)
+	}}
+}
+
+// changeEachAction returns a bad plan in which every action is modified.
+func changeEachAction(name, want string, change func(a *plugins.Action)) badPlan {
+	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		for i := range p.Actions {
+			change(&p.Actions[i])
+		}
+	}}
+}
+
+// malformedPlans contain actions that are harmless but invalid.
+var malformedPlans = []badPlan{
+	prependAction("no ID", "has no ID", plugins.Action{Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand}),
+	{"duplicate ID", finding.ActionRefused, "another action has the same ID", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		p.Actions = append(p.Actions, plugins.Action{ID: p.Actions[0].ID, Kind: plugins.KindAlert})
+	}},
+	prependAction("negative timeout", "timeout is negative", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Within: -time.Second}),
+	prependAction("more than a day", "exceeds the maximum of 24h0m0s", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: harmlessCommand, Within: 24*time.Hour + 1}),
+	prependAction("a command with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "STOCK", Command: harmlessCommand}),
+	prependAction("a custom action with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "STOCK"}),
+	prependAction("an alert with the wrong queue manager", `labelled "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindAlert, QueueManager: "STOCK"}),
+	prependAction("an alert with a command", "must not have a command", plugins.Action{ID: "x", Kind: plugins.KindAlert, QueueManager: "ORDERS", Command: harmlessCommand}),
+	changeEachAction("a delete with the wrong queue manager", `labelled "STOCK"`, func(a *plugins.Action) { a.QueueManager = "STOCK" }),
+	prependAction("a command for another queue manager", `is for "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS",
+		Command: plugins.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
+	prependAction("a custom command for another queue manager", `is for "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS",
+		Command: plugins.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
+	prependAction("a display as a command", "must be a change", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS",
+		Command: plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"}}),
+	prependAction("an unknown kind", "did not declare", plugins.Action{ID: "x", Kind: "perhaps"}),
+	changeEachAction("a delete with a command", "must not have a command", func(a *plugins.Action) { a.Command = harmlessCommand }),
+	changeEachAction("an archive of another queue manager's segment", "not the target", func(a *plugins.Action) {
+		a.Kind, a.Store, a.Segment.QueueManager = plugins.KindArchive, "vault", "STOCK"
+	}),
+	changeEachAction("an archive with a command", "must not have a command", func(a *plugins.Action) {
+		a.Kind, a.Store, a.Command = plugins.KindArchive, "vault", harmlessCommand
+	}),
+	{"a delete that contradicts its verdict", finding.ActionRefused, "own verdict retains", func(_ context.Context, p *plugins.Plan, _ mq.Asker) {
+		for m := range p.Decision.Managers {
+			for i := range p.Decision.Managers[m].Verdicts {
+				p.Decision.Managers[m].Verdicts[i].Kind = 0 // keep
+			}
+		}
+	}},
+}
+
+// Actions on a member belong to its group. Those on other queue managers do not, and
+// neither does a command that is routed to another member than it names.
+func TestValidateGroupActions(t *testing.T) {
+	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
+	command := func(to, text string) plugins.Command {
+		return plugins.Command{Language: mq.MQSC, QueueManager: to, Text: text}
+	}
+	for _, test := range []struct {
+		command plugins.Command
+		want    string
+	}{
+		{command("QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)"), ""},
+		{command("QSG1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(112)"), ""},
+		{command("QMX1", "BACKUP CFSTRUCT(APPSTR1)"), "not the target"},
+		{command("QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA1)"), "sends it on"},
+		{command("QMBK", "RECOVER CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"), "RECOVER"},
+	} {
+		if got := validateCommand(group, test.command); (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
+			t.Errorf("%v: %q, want %q", test.command, got, test.want)
+		}
+	}
+	for label, want := range map[string]string{"QMA1": "", "QSG1": "", "QMX1": `labelled "QMX1"`} {
+		a := plugins.Action{ID: "1", Kind: plugins.KindAlert, QueueManager: label}
+		described := plugins.Description{Actions: []plugins.Kind{plugins.KindAlert}}
+		if got := validateAction(job{target: group}, described, a, nil, nil); (got == "") != (want == "") || !strings.Contains(got, want) {
+			t.Errorf("labelled %s: %q", label, got)
+		}
+	}
+	for member, isValid := range map[string]bool{"QMA1": true, "QSG1": true, "QMX1": false, "": false} {
+		a := plugins.Action{Kind: plugins.KindDelete, Segment: recovery.SegmentID{QueueManager: member, Name: "MQP.QMA1.ARC1.A0000001"}}
+		if got := validateSegmentAction(group, a); (got == "") != isValid {
+			t.Errorf("a data set of %q: %q", member, got)
+		}
+	}
+}

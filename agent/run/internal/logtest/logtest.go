@@ -1,0 +1,74 @@
+// Package logtest builds journal inventories and plans for tests.
+package logtest
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+var ObservedAt = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+
+// Journal describes the journal of queue manager ORDERS by receiver numbers.
+type Journal struct {
+	From, To int // the receivers on the system; To is attached
+	// the receivers that hold the recovery points
+	Restart, Media int
+}
+
+// ReceiverName returns the name of receiver n.
+func ReceiverName(n int) string { return fmt.Sprintf("AMQA%06d", n) }
+
+// ReceiverID returns the ID of receiver n.
+func ReceiverID(n int) recovery.SegmentID {
+	return recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: ReceiverName(n)}
+}
+
+// Oldest returns the oldest receiver that is on the system or holds a recovery point.
+func (j Journal) Oldest() int { return min(j.From, j.Restart, j.Media) }
+
+// Inventory returns the journal as it would be observed.
+func (j Journal) Inventory() recovery.Inventory {
+	inv := recovery.Inventory{QueueManager: "ORDERS", Incarnation: "QMORDERS/AMQAJRN", Observed: ObservedAt, Ordered: true}
+	for n := j.Oldest(); n <= j.To; n++ {
+		p := recovery.Position(n - j.Oldest() + 1)
+		s := recovery.Segment{ID: ReceiverID(n), From: p, To: p, Bytes: 100, State: recovery.Saved, Fingerprint: fmt.Sprintf("attached %d detached %d", n, n+1)}
+		switch {
+		case n < j.From:
+			s.State, s.Bytes, s.Fingerprint = recovery.Absent, 0, ""
+		case n == j.To:
+			s.State, s.Fingerprint = recovery.Current, fmt.Sprintf("attached %d detached ", n)
+		}
+		inv.Segments = append(inv.Segments, s)
+	}
+	inv.Needs = []recovery.Need{j.requiredRange(recovery.Restart, "AMQ7460", j.Restart), j.requiredRange(recovery.Media, "AMQ7462", j.Media)}
+	return inv
+}
+
+func (j Journal) requiredRange(kind recovery.NeedKind, message string, n int) recovery.Need {
+	entry := EntryTime(n, 0)
+	return recovery.Need{Kind: kind, From: recovery.Position(n - j.Oldest() + 1), Name: ReceiverName(n), Entry: entry, Source: message + " " + entry}
+}
+
+// EntryTime returns the time of an entry in receiver n. A receiver is attached every
+// minute.
+func EntryTime(n, second int) string {
+	return time.Date(2026, 5, 27, 0, n, second, 0, time.UTC).Format("2006-01-02 15:04:05")
+}
+
+// DeletePlan returns a plan that deletes all receivers that no recovery requires.
+func DeletePlan(inv recovery.Inventory) plugins.Plan {
+	rule := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+	plan := plugins.Plan{Decision: recovery.Decide([]recovery.Inventory{inv}, rule)}
+	for i, v := range plan.Decision.Managers[0].Verdicts {
+		if s := inv.Segments[i]; v.Kind.Goes() {
+			plan.Actions = append(plan.Actions, plugins.Action{
+				ID: "delete-" + s.ID.Name, QueueManager: "ORDERS", Kind: plugins.KindDelete, Object: s.ID.String(),
+				Segment: s.ID, Fingerprint: s.Fingerprint, Within: 2 * time.Minute, Reason: v.Why,
+			})
+		}
+	}
+	return plan
+}

@@ -1,0 +1,159 @@
+// Package querycache lets several readers share the responses of one target, and rejects
+// any query that is not read-only.
+package querycache
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Cache holds the responses of one target, so that several policies are planned from the
+// same data. Each [View] replays them from the beginning; only new queries are sent to
+// the target.
+type Cache struct {
+	source mq.Asker
+
+	mu      sync.Mutex // guards entries and the results in each View
+	entries map[mq.Question]*entry
+}
+
+// entry holds the responses to one query, in the order received.
+type entry struct {
+	lock      *semaphore.Weighted // guards responses; unlike a mutex, it honours a context
+	responses []cachedResponse
+}
+
+type cachedResponse struct {
+	response mq.Answer
+	err      error
+}
+
+// New returns an empty cache of the responses from source.
+func New(source mq.Asker) *Cache {
+	return &Cache{source: source, entries: make(map[mq.Question]*entry)}
+}
+
+// Source returns the querier that new queries are sent to.
+func (c *Cache) Source() mq.Asker { return c.source }
+
+// SetSource replaces the source and keeps the responses. No query may be in flight.
+func (c *Cache) SetSource(source mq.Asker) { c.source = source }
+
+// entry returns the entry for a query, ignoring case and white space.
+func (c *Cache) entry(q mq.Question) *entry {
+	q.Text = classify.Fold(q.Text)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries[q] == nil {
+		c.entries[q] = &entry{lock: semaphore.NewWeighted(1)}
+	}
+	return c.entries[q]
+}
+
+// View returns a querier that replays the cache from the beginning.
+func (c *Cache) View() *View {
+	return &View{cache: c, lock: semaphore.NewWeighted(1), replayed: make(map[*entry]int)}
+}
+
+// View is one reader's position in a [Cache]. It rejects any query that is not read-only.
+type View struct {
+	cache      *Cache
+	lock       *semaphore.Weighted // guards replayed
+	replayed   map[*entry]int
+	newest     time.Time // by the clocks of the responding systems
+	unanswered []string
+	refused    []string // queries that were not read-only
+}
+
+// Query returns the next cached response to q, or queries the target.
+func (v *View) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	c := v.cache
+	if refused := checkReadOnly(q); refused != nil {
+		v.Refused(refused)
+		return mq.Answer{}, refused
+	}
+	cached := v.next(ctx, q)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cached.err == nil && cached.response.At.After(v.newest) {
+		v.newest = cached.response.At
+	}
+	if errors.As(cached.err, new(*mq.NotAnswered)) && !slices.Contains(v.unanswered, q.String()) {
+		v.unanswered = append(v.unanswered, q.String())
+	}
+	return cached.response, cached.err
+}
+
+// next returns the view's next response to q. A view has one query in flight at a time,
+// to limit the load on the target, and the same query is never in flight twice. It does
+// not wait for other views' different queries, because its plugin's timeout is running.
+func (v *View) next(ctx context.Context, q mq.Question) cachedResponse {
+	e := v.cache.entry(q)
+	if err := v.lock.Acquire(ctx, 1); err != nil {
+		return cachedResponse{err: err}
+	}
+	defer v.lock.Release(1)
+	if err := e.lock.Acquire(ctx, 1); err != nil {
+		return cachedResponse{err: err}
+	}
+	defer e.lock.Release(1)
+	n := v.replayed[e]
+	if n == len(e.responses) {
+		response, err := v.cache.source.Ask(ctx, q)
+		if ctx.Err() != nil {
+			return cachedResponse{response, err} // not the target's response, so do not cache it
+		}
+		e.responses = append(e.responses, cachedResponse{response, err})
+	}
+	v.replayed[e]++
+	return e.responses[n]
+}
+
+// checkReadOnly rejects a query that is unknown or not a display command.
+func checkReadOnly(q mq.Question) *mq.Refused {
+	class, _, err := classify.Classify(q.Language, q.Text)
+	switch {
+	case err != nil:
+		return &mq.Refused{Question: q, Why: err.Error()}
+	case class != classify.Display:
+		return &mq.Refused{Question: q, Why: "it is a " + class.String() + ", not a display"}
+	}
+	return nil
+}
+
+// Refused records a query that was rejected without being sent.
+func (v *View) Refused(r *mq.Refused) {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
+	v.refused = append(v.refused, r.Error())
+}
+
+// Refusals returns the errors of the rejected queries.
+func (v *View) Refusals() []string {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
+	return slices.Clone(v.refused)
+}
+
+// Newest returns the time of the latest response by the responding system's clock, or
+// zero if no response had a time.
+func (v *View) Newest() time.Time {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
+	return v.newest
+}
+
+// Unanswered returns the queries that had no response, in order.
+func (v *View) Unanswered() []string {
+	v.cache.mu.Lock()
+	defer v.cache.mu.Unlock()
+	return slices.Clone(v.unanswered)
+}

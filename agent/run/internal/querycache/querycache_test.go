@@ -1,0 +1,53 @@
+package querycache
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// slowTarget takes a minute for each response.
+type slowTarget struct{}
+
+func (slowTarget) Ask(context.Context, mq.Question) (mq.Answer, error) {
+	time.Sleep(time.Minute)
+	return mq.Answer{}, nil
+}
+
+// A second query is sent when the first has been in flight for ten seconds.
+func TestConcurrentQueries(t *testing.T) {
+	for name, c := range map[string]struct {
+		sameView    bool
+		text        string
+		limit, want time.Duration
+		err         error
+	}{
+		"different query from another view": {false, "DISPLAY LOG", time.Hour, time.Minute, nil},
+		"same query is sent once":           {false, "display group", time.Hour, 50 * time.Second, nil},
+		"context expires while waiting":     {false, "DISPLAY GROUP", time.Second, time.Second, context.DeadlineExceeded},
+		"one query at a time per view":      {true, "DISPLAY LOG", time.Hour, 110 * time.Second, nil},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cache := New(slowTarget{})
+			first, second := cache.View(), cache.View()
+			if c.sameView {
+				second = first
+			}
+			var wait sync.WaitGroup
+			defer wait.Wait()
+			wait.Go(func() { _, _ = first.Ask(t.Context(), mq.Question{Language: mq.MQSC, Text: "DISPLAY GROUP"}) })
+			time.Sleep(10 * time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), c.limit)
+			defer cancel()
+			began := time.Now()
+			if _, err := second.Ask(ctx, mq.Question{Language: mq.MQSC, Text: c.text}); !errors.Is(err, c.err) || time.Since(began) != c.want {
+				t.Errorf("%s: %v after %s, want %v after %s", name, err, time.Since(began), c.err, c.want)
+			}
+		})
+	}
+}

@@ -1,0 +1,177 @@
+// Package snapshot holds the agent's own observation of a target's log, and compares
+// observations taken at different times.
+package snapshot
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Snapshot is the agent's own observation of a target, indexed by segment.
+type Snapshot struct {
+	platform.Snapshot
+	Present         map[recovery.SegmentID]recovery.Segment // the segments on the system
+	StablePositions bool                                    // see platform.Info.StablePositions
+	StartTime       string                                  // start time of the queue manager; empty if unknown or not queried
+}
+
+// Take observes a target through its driver.
+func Take(ctx context.Context, asker mq.Asker, target mq.Target, task platform.Retention) (Snapshot, error) {
+	driver := drivers.For(target)
+	observed, err := driver.Observe(ctx, asker, target, task)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	s := New(observed)
+	s.StablePositions = driver.Info().StablePositions
+	return s, nil
+}
+
+// New indexes a driver's observation.
+func New(observed platform.Snapshot) Snapshot {
+	snap := Snapshot{Snapshot: observed, Present: make(map[recovery.SegmentID]recovery.Segment, len(observed.Segments))}
+	for _, inv := range observed.Inventories {
+		for _, s := range inv.Segments {
+			if _, twice := snap.Present[s.ID]; s.State != recovery.Absent && !twice {
+				snap.Present[s.ID] = s
+			}
+		}
+	}
+	return snap
+}
+
+// ReadStartTime records the queue manager's start time, so that a restart between two
+// snapshots is detected. A restart does not matter where positions are stable.
+func (snap *Snapshot) ReadStartTime(ctx context.Context, asker mq.Asker, target mq.Target) {
+	if !snap.StablePositions {
+		snap.StartTime = observe.ReadStart(ctx, asker, target)
+	}
+}
+
+// IncompleteReason returns why the list of segments is unreliable, or "" if it is
+// complete.
+func (snap Snapshot) IncompleteReason() string {
+	for _, inv := range snap.Inventories {
+		for _, f := range inv.Open {
+			if f.Severity == finding.Critical {
+				return f.Text
+			}
+		}
+	}
+	return ""
+}
+
+// Segment returns a segment that is on the system.
+func (snap Snapshot) Segment(id recovery.SegmentID) (recovery.Segment, bool) {
+	s, ok := snap.Present[id]
+	return s, ok
+}
+
+// NotDeletedReason returns why a segment does not count as deleted, or "" if it does. A
+// receiver with another fingerprint is a different one, because receiver names are
+// reused. A file name reappears only through outside interference, so a changed file does
+// not count as deleted.
+func (snap Snapshot) NotDeletedReason(id recovery.SegmentID, fingerprint string) string {
+	current, ok := snap.Segment(id)
+	switch {
+	case ok && (snap.StablePositions || current.Fingerprint == fingerprint):
+		return "it still exists"
+	case snap.Directory == "":
+		return ""
+	case ok:
+		return "it exists with a different fingerprint: " + current.Fingerprint
+	case snap.Foreign[id.Name]:
+		return "another file has its name"
+	}
+	return ""
+}
+
+// HasCopy reports whether a store has a verified copy of the segment.
+func (snap Snapshot) HasCopy(id recovery.SegmentID) bool {
+	_, ok := snap.VerifiedCopy(id)
+	return ok
+}
+
+// VerifiedCopy returns a verified copy of the segment.
+func (snap Snapshot) VerifiedCopy(id recovery.SegmentID) (recovery.Copy, bool) {
+	for _, inv := range snap.Inventories {
+		for _, c := range inv.Copies {
+			if c.Segment == id && c.Verified {
+				return c, true
+			}
+		}
+	}
+	return recovery.Copy{}, false
+}
+
+// Totals returns the number and size of the segments on the system.
+func (snap Snapshot) Totals() (count int, bytes int64) {
+	for _, inv := range snap.Inventories {
+		for _, s := range inv.Segments {
+			if s.State != recovery.Absent {
+				count++
+				bytes += s.Bytes
+			}
+		}
+	}
+	return count, bytes
+}
+
+// Discontinuity returns why a later snapshot is not a continuation of an earlier one, or
+// "" if it is. Within one incarnation of a log, recovery points only move forward.
+func Discontinuity(earlier, later Snapshot) string {
+	if len(earlier.Inventories) != len(later.Inventories) {
+		return "the number of queue managers has changed"
+	}
+	if earlier.StartTime != "" && later.StartTime != "" && earlier.StartTime != later.StartTime {
+		return fmt.Sprintf("the queue manager was restarted: its start time was %s and is now %s", earlier.StartTime, later.StartTime)
+	}
+	for i, before := range earlier.Inventories {
+		after := later.Inventories[i]
+		switch {
+		case before.QueueManager != after.QueueManager:
+			return fmt.Sprintf("queue manager %s responded instead of %s", after.QueueManager, before.QueueManager)
+		case before.Incarnation != after.Incarnation && later.IncompleteReason() != "":
+			return strings.TrimPrefix(later.IncompleteReason(), before.QueueManager+": ") // missing data explains the difference
+		case before.Incarnation != after.Incarnation:
+			return fmt.Sprintf("the identity of %s has changed from %q to %q", before.QueueManager, before.Incarnation, after.Incarnation)
+		}
+		why := recovery.WentBack(before, after)
+		if later.StablePositions { // names do not identify positions: active log data sets are reused
+			why = RestartRegression(RestartPosition(before), after)
+		}
+		if why != "" {
+			return strings.TrimSpace(before.QueueManager + ": " + why)
+		}
+	}
+	return ""
+}
+
+// RestartPosition returns where the restart range begins, or 0 if that is unknown.
+func RestartPosition(inv recovery.Inventory) recovery.Position {
+	for _, n := range inv.Needs {
+		if n.Kind == recovery.Restart {
+			return n.From
+		}
+	}
+	return 0
+}
+
+// RestartRegression describes a restart range that now begins before an earlier position,
+// or returns "". An unknown restart point already blocks deletion.
+func RestartRegression(earlier recovery.Position, now recovery.Inventory) string {
+	for _, n := range now.Needs {
+		if n.Kind == recovery.Restart && n.From < earlier {
+			return fmt.Sprintf("the restart point went back from the log at RBA %X to the log at RBA %X", earlier, n.From)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,420 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// A restart fails for lack of receivers. They are restored newest first and held, and the
+// restart succeeds.
+func TestRestoreNeeded(t *testing.T) {
+	s, gone, _ := newEmptiedSite(t)
+	start := "STRMQM MQMNAME(ORDERS)"
+	s.open(func(e *sim.Estate) {
+		_, err := e.Fault(t.Context(), "ORDERS", "crash")
+		s.must(err)
+		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), start); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
+			t.Fatalf("a start without its receivers: %v", err)
+		}
+	})
+
+	dry, err := s.restore(connect.Plan, true)
+	s.must(err)
+	if len(s.receivers()) != 1 || len(s.holds()) != 0 {
+		t.Fatal("a dry run changed something")
+	}
+	list, err := s.restore(connect.Apply, true)
+	s.must(err)
+	if len(list) != len(dry) || len(list) == 0 {
+		t.Fatalf("%d restored, %d planned", len(list), len(dry))
+	}
+	for i, result := range list {
+		if result.State != plugins.Done || result.Segment != dry[i].Segment || dry[i].State != plugins.Planned || len(dry[i].Statements) != 3 {
+			t.Errorf("%+v\n%+v", result, dry[i])
+		}
+		if want := gone[len(gone)-1-i]; result.Segment.Name != want {
+			t.Errorf("number %d is %s, want %s: the newest first", i, result.Segment.Name, want)
+		}
+	}
+	holds := s.holds()
+	oldest := list[len(list)-1].Segment
+	if len(holds) != 1 || holds[0].Segment != oldest.Name || holds[0].Library != oldest.Library || holds[0].Reason != "restored" ||
+		!holds[0].UntilStart || holds[0].Until.Sub(holds[0].Since) != restore.DefaultHoldDuration {
+		t.Errorf("held: %+v", holds)
+	}
+	s.cl(start)
+	again, err := s.restore(connect.Apply, true)
+	if err != nil || len(again) != 0 {
+		t.Errorf("nothing is missing any more: %v, %v", again, err)
+	}
+	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: restore.Task})
+	if err != nil || len(runs) != 1 || runs[0].Outcome != Applied || runs[0].DryRun {
+		t.Errorf("recorded: %+v, %v", runs, err)
+	}
+	known, err := s.ledger.Run(t.Context(), runs[0].ID)
+	if err != nil || len(known.Targets[0].Actions) != len(list) || known.Targets[0].Actions[0].Outcome != "done" {
+		t.Errorf("record: %+v, %v", known, err)
+	}
+	if _, err := s.ledger.Verify(t.Context()); err != nil {
+		t.Error(err)
+	}
+}
+
+// Segments are selected by name and by range, and existing ones are skipped.
+func TestRestoreNamed(t *testing.T) {
+	s, gone, _ := newEmptiedSite(t)
+	n := len(gone)
+	newest := gone[n-1]
+	if list, err := s.restore(connect.Apply, false, newest); err != nil || len(list) != 1 || list[0].State != plugins.Done {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	list, err := s.restore(connect.Apply, false, gone[n-3]+"..QMORDERS/"+newest, newest)
+	if err != nil || len(list) != 3 || list[0].State != plugins.Skipped || list[1].State != plugins.Done || list[2].State != plugins.Done {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	if got := s.receivers(); len(got) != 4 || got[0] != gone[n-3] {
+		t.Errorf("on the system: %v", got)
+	}
+	tests := map[string]error{
+		"AMQA099999": restore.ErrNoCopy, "OTHER/" + newest: restore.ErrNoCopy, "../" + newest: restore.ErrNoCopy, "": restore.ErrNoCopy,
+		newest + ".." + gone[0]: restore.ErrNoRange, gone[0] + "..": restore.ErrNoCopy,
+	}
+	for segment, want := range tests {
+		if list, err := s.restore(connect.Apply, false, segment); !errors.Is(err, want) || len(list) != 0 {
+			t.Errorf("%q: %v, %v; want %v", segment, list, err, want)
+		}
+	}
+}
+
+// A damaged copy fails and is marked. Older segments are skipped because they would not
+// join the chain. An intact copy in another store is used instead.
+func TestRestoreDamaged(t *testing.T) {
+	skipSequentialIfShort(t)
+	s, gone, storeDir := newEmptiedSite(t)
+	n := len(gone)
+	other, err := dirstore.New(dirstore.Config{Name: "attic", Path: filepath.Join(t.TempDir(), "attic"), SameFilesystem: true, Form: store.SaveFile})
+	s.must(err)
+	copyTo(t, s.store.(store.Catalogue), other, gone[n-2])
+	corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), gone[n-1], gone[n-2])
+
+	list, err := s.restore(connect.Apply, false, gone[n-2]+".."+gone[n-1])
+	if err != nil || len(list) != 2 || list[0].State != plugins.Failed || !strings.Contains(list[0].Evidence, "damaged") || list[1].State != plugins.Skipped {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	if len(s.receivers()) != 1 || len(s.holds()) != 0 {
+		t.Error("something was restored or held")
+	}
+	for e, err := range s.store.(store.Catalogue).Entries(t.Context(), "ORDERS") {
+		if s.must(err); e.Manifest.Segment == gone[n-1] && e.Problem == nil {
+			t.Error("the damage is not recorded in the manifest")
+		}
+	}
+
+	order := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Segments: []string{gone[n-2]}}
+	order.Backends = map[string]store.Store{"vault": s.store, "attic": other}
+	order.Stores["attic"] = order.Stores["vault"]
+	list, err = restore.Run(t.Context(), order)
+	if err != nil || len(list) != 1 || list[0].State != plugins.Done || list[0].Copy.Store != "attic" {
+		t.Errorf("%+v, %v", list, err)
+	}
+}
+
+// copyTo puts a copy of a segment into a second store.
+func copyTo(t *testing.T, from store.Catalogue, to store.Store, name string) {
+	t.Helper()
+	for e, err := range from.Entries(t.Context(), "ORDERS") {
+		if err != nil || e.Manifest.Segment != name {
+			continue
+		}
+		content, err := from.Open(t.Context(), e.Copy)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m := e.Manifest
+		_, err = to.Put(t.Context(), recovery.Segment{ID: m.ID(), State: recovery.Online},
+			store.Facts{Opened: m.Opened, Closed: m.Closed, First: m.First, Last: m.Last, Form: m.Form}, content)
+		if err = errors.Join(err, content.Close()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// corruptCopies changes a byte in the copies of the named segments.
+func corruptCopies(t *testing.T, dir string, names ...string) {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		for _, name := range names {
+			if strings.Contains(e.Name(), name) && !strings.HasSuffix(e.Name(), ".json") {
+				file := filepath.Join(dir, e.Name())
+				content, err := os.ReadFile(file)
+				if err != nil {
+					t.Fatal(err)
+				}
+				content[len(content)/3] ^= 0x40
+				if err := os.WriteFile(file, content, 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	}
+}
+
+// A restore needs the target's lease, unless it is a dry run.
+func TestRestoreRequiresLease(t *testing.T) {
+	s, gone, _ := newEmptiedSite(t)
+	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: operation.ApplyTask, By: "an apply", For: time.Minute})
+	s.must(err)
+	var held *ledger.Held
+	if _, err := s.restore(connect.Apply, true); !errors.As(err, &held) || held.By != "an apply" {
+		t.Errorf("error %v, want *ledger.Held", err)
+	}
+	if list, err := s.restore(connect.Plan, false, gone[0]); err != nil || list[0].State != plugins.Planned {
+		t.Errorf("a dry run needs no lease: %v, %v", list, err)
+	}
+	s.must(lease.Release(t.Context(), "done"))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	order := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Needed: true}
+	if _, err := restore.Run(ctx, order); !errors.Is(err, context.Canceled) {
+		t.Errorf("error %v", err)
+	}
+	if len(s.receivers()) != 1 {
+		t.Error("something was restored")
+	}
+}
+
+// leaveUnfinishedRestore records the latest restore again, as if its process had crashed
+// before the first segment. It returns the ID of the new record.
+func (s *testSite) leaveUnfinishedRestore() string {
+	s.t.Helper()
+	runs, err := s.ledger.Runs(s.t.Context(), ledger.Filter{Task: restore.Task, Limit: 1})
+	s.must(err)
+	rec, err := s.ledger.Run(s.t.Context(), runs[0].ID)
+	s.must(err)
+	rec.Run.ID, rec.Run.Outcome, rec.Run.Finished = "crashed", ledger.Unfinished, ""
+	for i := range rec.Targets[0].Actions {
+		action := &rec.Targets[0].Actions[i]
+		action.Outcome, action.Evidence = string(plugins.Planned), ""
+	}
+	s.must(s.ledger.Begin(s.t.Context(), rec))
+	return rec.Run.ID
+}
+
+// A restore closes the record of one that crashed and deletes its save file. The site's
+// own save file with the receiver's name is kept.
+func TestRestoreCleansUpAfterCrash(t *testing.T) {
+	s, gone, _ := newEmptiedSite(t)
+	newest := gone[len(gone)-1]
+	s.wrap = func(d connect.Dialer) connect.Dialer {
+		return &hookDialer{Dialer: d, read: func(r io.Reader) io.Reader { return &truncatedReader{Reader: r} }}
+	}
+	failed, err := s.restore(connect.Apply, false, newest)
+	if err != nil || len(failed) != 1 || failed[0].State != plugins.Failed {
+		t.Fatalf("%+v, %v", failed, err)
+	}
+	s.wrap = nil
+	crashedID := s.leaveUnfinishedRestore()
+	s.cl(failed[0].Statements[0], "CRTSAVF FILE(MQVAULT/"+newest+")")
+
+	list, err := s.restore(connect.Apply, false, newest)
+	if err != nil || len(list) != 1 || list[0].State != plugins.Done {
+		t.Fatalf("%+v, %v", list, err)
+	}
+	rec, err := s.ledger.Run(t.Context(), crashedID)
+	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != string(plugins.Unknown) {
+		t.Errorf("%+v, %v", rec.Run, err)
+	}
+	files, err := filepath.Glob(filepath.Join(s.dir, "systems", "*", "QSYS.LIB", "MQVAULT.LIB", "*.SAVF"))
+	if err != nil || len(files) != 1 || filepath.Base(files[0]) != newest+".SAVF" {
+		t.Errorf("save files %v, %v", files, err)
+	}
+}
+
+// An unreadable manifest blocks deletion but not a restore.
+func TestUnreadableManifest(t *testing.T) {
+	s, _, vault := newEmptiedSite(t)
+	s.must(os.WriteFile(filepath.Join(vault, "ORDERS.qm", "QMORDERS.AMQA000777.20200101000000.F2AD45EC8F977025.json"), []byte("{"), 0o600))
+	list, err := s.restore(connect.Apply, true)
+	if err != nil || len(list) == 0 {
+		t.Fatalf("%d restored, %v", len(list), err)
+	}
+	for _, result := range list {
+		if result.State != plugins.Done {
+			t.Errorf("%s: %s, %s", result.Segment, result.State, result.Evidence)
+		}
+	}
+	before := len(s.receivers())
+	if rec := s.run(connect.Apply, "aggressive"); !hasFinding(rec.Targets[0], finding.StoreUnreadable) || len(s.receivers()) != before {
+		t.Errorf("%v", rec.Targets[0].Findings)
+	}
+}
+
+// countVerdicts counts the segments with a verdict and a reason.
+func countVerdicts(t record.Target, verdict, reason string) int {
+	n := 0
+	for _, s := range t.Segments {
+		if s.Verdict == verdict && s.Reason == reason {
+			n++
+		}
+	}
+	return n
+}
+
+// Restored receivers are held, together with all newer ones, until the next start. Then
+// they are deleted again and can be restored again.
+func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
+	s, _, _ := newEmptiedSite(t)
+	s.crashAndRestore()
+	s.open(func(e *sim.Estate) {
+		_, err := e.Fault(t.Context(), "ORDERS", "open-unit", "INVOICES", "prepared")
+		s.must(err)
+	})
+	// The start ends the hold of the earlier restore. A restore while the queue manager
+	// is running places a new hold.
+	s.cl(changeReceiver)
+	first := s.run(connect.Apply, "aggressive")
+	if len(s.holds()) != 0 || len(s.receivers()) != 1 || first.Run.Outcome != Applied {
+		t.Fatalf("the night after the start: %s, on the system %v, held %v", first.Run.Outcome, s.receivers(), s.holds())
+	}
+	list, err := s.restore(connect.Apply, true)
+	s.must(err)
+	s.advance(12)
+	s.cl(changeReceiver)
+	before := s.receivers()
+	night := s.run(connect.Apply, "aggressive")
+	target := night.Targets[0]
+	if night.Run.Outcome != Applied || len(target.Actions) != 0 || !slices.Equal(s.receivers(), before) {
+		t.Fatalf("%s: %v\n%s", night.Run.Outcome, target.Findings, outcomes(target))
+	}
+	waiting := len(before) - 1 // all but the attached receiver
+	if len(list) == 0 || waiting <= len(list) || countVerdicts(target, "hold", string(finding.OnHold)) != waiting {
+		t.Errorf("%d restored, %d on the system, %d held", len(list), len(before), countVerdicts(target, "hold", string(finding.OnHold)))
+	}
+	if want := fmt.Sprintf("%d segments from QMORDERS/%s to ", waiting, before[0]); !strings.Contains(fmt.Sprint(target.Findings), want) {
+		t.Errorf("findings do not contain %q: %v", want, target.Findings)
+	}
+	s.cl("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver)
+	next := s.run(connect.Apply, "aggressive")
+	if next.Run.Outcome != Applied || len(s.receivers()) != 1 || len(s.holds()) != 0 {
+		t.Errorf("%s: on the system %v, held %v", next.Run.Outcome, s.receivers(), s.holds())
+	}
+	s.crashAndRestore()
+}
+
+// crashAndRestore checks that a restart fails for lack of receivers, and succeeds after
+// they are restored.
+func (s *testSite) crashAndRestore() {
+	s.t.Helper()
+	s.open(func(e *sim.Estate) {
+		_, err := e.Fault(s.t.Context(), "ORDERS", "crash")
+		s.must(err)
+		if _, err := e.CL(s.t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); !isMissingEntry(err) {
+			s.t.Fatalf("a start without its receivers: %v", err)
+		}
+	})
+	_, err := s.restore(connect.Apply, true)
+	s.must(err)
+	s.cl("STRMQM MQMNAME(ORDERS)")
+}
+
+// If a required copy is missing or corrupt, the finding is critical and nothing is
+// deleted until the copy is repaired.
+func TestLostCopyBlocksDeletion(t *testing.T) {
+	for _, loss := range []string{"the file is gone", "a byte is changed"} {
+		t.Run(loss, func(t *testing.T) {
+			s, gone, vault := newEmptiedSite(t)
+			s.advance(8)
+			s.cl(changeReceiver)
+			file := findCopyFile(t, vault, gone[len(gone)-1])
+			content, err := os.ReadFile(file)
+			s.must(err)
+			if loss == "the file is gone" {
+				s.must(os.Remove(file))
+			} else {
+				corruptCopies(t, filepath.Join(vault, "ORDERS.qm"), gone[len(gone)-1])
+				if s.countDamagedCopies() == 0 {
+					t.Fatal("verification did not find the damage")
+				}
+			}
+			before := s.receivers()
+			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
+				night := s.run(mode, "aggressive")
+				target := night.Targets[0]
+				worst, _ := finding.Worst(target.Findings)
+				if !hasFinding(target, finding.ReceiverLost) || worst != finding.Critical || len(target.Actions) != 0 {
+					t.Errorf("%v\n%s", target.Findings, outcomes(target))
+				}
+				if mode == connect.Apply && night.Run.Outcome != InPart {
+					t.Errorf("outcome %s", night.Run.Outcome)
+				}
+				if target.Recovery.Outlook.Restart.Ready != "impossible" || target.Recovery.Outlook.Restart.Missing == 0 {
+					t.Errorf("outlook %+v", target.Recovery.Outlook.Restart)
+				}
+			}
+			if !slices.Equal(s.receivers(), before) {
+				t.Errorf("on the system %v, before %v", s.receivers(), before)
+			}
+			s.must(os.WriteFile(file, content, 0o600)) // from the site's own backup
+			if n := s.countDamagedCopies(); n != 0 {
+				t.Errorf("%d copies are still damaged", n)
+			}
+			if night := s.run(connect.Apply, "aggressive"); night.Run.Outcome != Applied || len(s.receivers()) != 1 {
+				t.Errorf("the next night: %s, %v", night.Run.Outcome, night.Targets[0].Findings)
+			}
+			s.crashAndRestore()
+		})
+	}
+}
+
+// countDamagedCopies verifies all copies.
+func (s *testSite) countDamagedCopies() (damaged int) {
+	s.t.Helper()
+	for c, err := range s.store.List(s.t.Context(), "ORDERS") {
+		s.must(err)
+		if s.store.Verify(s.t.Context(), c) != nil {
+			damaged++
+		}
+	}
+	return damaged
+}
+
+// findCopyFile returns the path of a receiver's copy.
+func findCopyFile(t *testing.T, vault, name string) string {
+	t.Helper()
+	found := ""
+	err := filepath.WalkDir(vault, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && strings.Contains(d.Name(), name) && !strings.HasSuffix(d.Name(), ".json") {
+			found = path
+		}
+		return err
+	})
+	if err != nil || found == "" {
+		t.Fatalf("no content of %s: %v", name, err)
+	}
+	return found
+}

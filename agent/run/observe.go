@@ -1,0 +1,177 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// AgentState answers the queries about the agent's own state: STORE from the stores'
+// manifests, and HOLD, NOTE and HISTORY from the ledger. Without a ledger or stores, the
+// responses have no rows.
+type Knowledge /*rename:Knowledge:AgentState*/ struct {
+	Ledger *ledger.Ledger // may be nil
+	Stores map[string]store.Store
+}
+
+// Query answers a query about the agent's state. For any other query it returns
+// [mq.NotAnswered].
+func (s Knowledge) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	switch {
+	case q.Language == mq.Store:
+		stores := make([]store.Store, 0, len(s.Stores))
+		var missing error
+		for _, name := range slices.Sorted(maps.Keys(s.Stores)) {
+			stores = append(stores, s.Stores[name])
+			missing = errors.Join(missing, s.CheckStore(ctx, name, q.QueueManager))
+		}
+		body, err := store.Manifests(ctx, stores, q.QueueManager)
+		if err := errors.Join(missing, err); err != nil {
+			return mq.Answer{Body: body}, &mq.Failed{Question: q, Body: []byte(err.Error())}
+		}
+		return mq.Answer{Body: body}, nil
+	case !q.Language.OfHost():
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
+	case s.Ledger == nil:
+		return mq.Answer{}, nil
+	default:
+		return s.Ledger.Ask(ctx, q)
+	}
+}
+
+// CheckStore calls [operation.CheckStore] for the named store.
+func (s Knowledge) CheckStore(ctx context.Context, name, queueManager string) error {
+	return operation.CheckStore(ctx, s.Ledger, s.Stores, name, queueManager)
+}
+
+// targetState is shared by the tasks of one apply on one target. They run sequentially.
+type targetState struct {
+	responses *querycache.Cache // nil if none are cached
+	logCopy   int               // the copy of a dual log that this run removes; 0 if none yet
+}
+
+// queryCache returns a cache that replays the responses given to earlier tasks and sends
+// other queries to reader.
+func (t *targetState) queryCache(reader mq.Asker) *querycache.Cache {
+	if t.responses == nil {
+		t.responses = querycache.New(reader)
+	}
+	t.responses.SetSource(reader) // an idle reader would keep a simulated estate locked
+	return querycache.New(cachedQuerier{t.responses.View(), reader})
+}
+
+// invalidate drops the cached responses because the target may change.
+func (t *targetState) invalidate() { t.responses = nil }
+
+// cachedQuerier bypasses the cache for the agent's own state, which changes between tasks
+// without any action on the target.
+type cachedQuerier struct{ cached, direct mq.Asker }
+
+func (c cachedQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language.OfHost() {
+		return c.direct.Ask(ctx, q)
+	}
+	return c.cached.Ask(ctx, q)
+}
+
+const observeTimeout = 10 * time.Minute
+
+// takeSnapshot observes the target again, independently of the plugin.
+func (a *applier) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	var snap snapshot.Snapshot
+	var observeErr error
+	err := a.Env().Observe(ctx, a.job.target, func(cache *querycache.Cache) {
+		view := cache.View()
+		if snap, observeErr = snapshot.Take(ctx, view, a.job.target, a.job.constraint().retention()); observeErr == nil {
+			snap.ReadStartTime(ctx, view, a.job.target)
+		}
+	})
+	return snap, errors.Join(err, observeErr)
+}
+
+// recordSnapshot stores a snapshot in the ledger for later runs. A reverted log must stop
+// one apply, so a dry run, whose report may never be read, records only that the log was
+// reverted.
+func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
+	if !r.isRecorded || j.info().ObserveOnDemand {
+		return nil
+	}
+	for _, inv := range snap.Inventories {
+		if inv.Observed.IsZero() {
+			continue
+		}
+		observation, save := ledger.SightingOf(inv), r.Ledger.See
+		observation.PutBack = snap.Reverted
+		if snap.Reverted && r.Gate.Mode() != connect.Apply {
+			save = r.Ledger.SeePutBack
+		}
+		if err := save(context.WithoutCancel(ctx), observation); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// noteReverted remembers whether the log of a target is reverted, and reports whether an
+// earlier task of this apply found that it was. The ledger has accepted the new state by
+// then, but nothing more may be done on the target in this run.
+func (r *runner) noteReverted(target string, isReverted bool) bool {
+	if r.Gate.Mode() != connect.Apply {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := r.reverted[target]
+	r.reverted[target] = before || isReverted
+	return before && !isReverted
+}
+
+// isKnownTarget reports whether an earlier run has observed the job's target.
+func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
+	if r.Ledger == nil {
+		return false, nil
+	}
+	known, err := r.Ledger.Known(ctx, j.target.Name)
+	if errors.Is(err, ledger.ErrNone) {
+		return false, nil
+	}
+	return known, err
+}
+
+// checkLogContent stops the run and records a log reset if the extents on disk
+// are not the ones that were archived. The next run archives them again.
+func (a *applier) checkLogContent(ctx context.Context) error {
+	snap := a.guard.snapshot
+	names := a.Env().RewrittenExtents(ctx, a.writer, snap)
+	if len(names) < operation.MinDifferingExtents {
+		return nil
+	}
+	newest, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.Name, Name: names[0]})
+	if multi.SameStart(newest.Incarnation, snap.Inventories[0].Incarnation) {
+		return stopErrorf(finding.RunStopped, "%s: %s differ from their archived copies, and the queue manager has not restarted since; if they are damaged, move them out of the log directory and run mqhk archive restore",
+			a.job.target.Name, strings.Join(names, " and "))
+	}
+	snap.Reverted = true
+	a.noteReverted(a.job.target.Name, true)
+	if err := a.recordSnapshot(ctx, a.job, snap); err != nil {
+		return err
+	}
+	return stopErrorf(finding.MarkWentBack, "%s: %s differ from their archived copies: the queue manager was cold-started or restored from a backup; the next run ignores the old copies",
+		a.job.target.Name, strings.Join(names, " and "))
+}

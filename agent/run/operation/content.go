@@ -1,0 +1,78 @@
+package operation
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// ErrContentDiffers means that a segment differs from the copy with its name.
+var ErrContentDiffers = errors.New("the stored copy is not of this segment: their contents differ")
+
+// CompareWithCopy compares a segment that is a file with its copy. Extent numbers repeat
+// after a log is reverted to an older state, and only the content tells such extents
+// apart.
+func (e Env) CompareWithCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) error {
+	content, err := writer.Save(ctx, c.Segment, e.Stores[c.Store])
+	if err != nil {
+		return err
+	}
+	sum := sha256.New()
+	_, err = io.Copy(sum, content)
+	if err := errors.Join(err, content.Close()); err != nil {
+		return fmt.Errorf("reading %s: %w", c.Segment, err)
+	}
+	if hex.EncodeToString(sum.Sum(nil)) != c.SHA256 {
+		return ErrContentDiffers
+	}
+	return nil
+}
+
+// CopyTimeout is the default limit for reading or writing one copy.
+const CopyTimeout = time.Hour
+
+// MinDifferingExtents is the number of extents that must differ from their copies to
+// show a log reset. A single difference may be a damaged extent.
+const MinDifferingExtents = 2
+
+// RewrittenExtents compares the newest extents that are both on disk and in a
+// store with their copies. It returns the names of up to MinDifferingExtents extents
+// that differ, or nil as soon as one matches.
+//
+// Only the content reveals a cold start once the new log has passed the old
+// extent numbers and the queue manager has been restarted again.
+func (e Env) RewrittenExtents(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot) []string {
+	if snap.Directory == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, CopyTimeout)
+	defer cancel()
+	var names []string
+	for _, c := range slices.Backward(snap.Inventories[0].Copies) {
+		s, exists := snap.Segment(c.Segment)
+		if !exists || s.State != recovery.Online && s.State != recovery.Saved || slices.Contains(names, s.ID.Name) {
+			continue
+		}
+		switch err := e.CompareWithCopy(ctx, writer, c); {
+		case err == nil:
+			return nil
+		case errors.Is(err, ErrContentDiffers):
+			names = append(names, s.ID.Name)
+		default: // the queue manager may have removed the extent meanwhile
+			e.Log.Debug("cannot compare extent with its copy", "segment", s.ID.Name, "err", err)
+		}
+		if len(names) == MinDifferingExtents || ctx.Err() != nil {
+			break
+		}
+	}
+	return names
+}

@@ -1,0 +1,97 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+)
+
+// ApplyTask names the lease that every writer holds on a target in addition to its task's
+// lease, so that only one task changes a target at a time.
+const ApplyTask = "apply"
+
+// DefaultLeaseDuration is how long a lease lasts without renewal. A lease is renewed four
+// times in that period.
+const DefaultLeaseDuration = 2 * time.Minute
+
+// Lease is a ledger lease that is renewed in the background.
+type Lease struct {
+	*ledger.Lease
+	lost         chan struct{} // closed when the lease is lost
+	StopRenewing func()        // lets the lease expire
+}
+
+// AcquireLease takes a lease and renews it until it is released.
+func (e Env) AcquireLease(ctx context.Context, f ledger.Firing) (*Lease, error) {
+	f.Run, f.By, f.For = e.ID, e.Owner(), cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
+	claimed, err := e.Ledger.Claim(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	lease := &Lease{Lease: claimed, lost: make(chan struct{})}
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() { e.renew(context.WithoutCancel(ctx), lease, f.For, done) })
+	lease.StopRenewing = sync.OnceFunc(func() {
+		close(done)
+		wg.Wait()
+	})
+	return lease, nil
+}
+
+// Context returns a context that is also canceled when the lease is lost.
+func (l *Lease) Context(ctx context.Context) (leaseCtx context.Context, stop func()) {
+	leaseCtx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-l.lost:
+			cancel(ledger.ErrLeaseLost)
+		case <-leaseCtx.Done():
+		}
+	}()
+	return leaseCtx, func() { cancel(nil) }
+}
+
+// renew renews the lease until done is closed. If the ledger is busy, it keeps trying for
+// as long as the lease lasts.
+func (e Env) renew(ctx context.Context, lease *Lease, duration time.Duration, done <-chan struct{}) {
+	ticker := time.NewTicker(duration / 4)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-done:
+			return
+		case <-ticker.C:
+		}
+		err := lease.Renew(ctx)
+		if err == nil {
+			continue
+		}
+		e.Log.Warn("cannot renew the lease", "err", err)
+		if errors.Is(err, ledger.ErrLeaseLost) || lease.Left() <= 0 {
+			close(lease.lost)
+			return
+		}
+	}
+}
+
+// ReleaseLease releases a lease and records the outcome. After an interruption, the same
+// scheduled run can be claimed again. A lost lease is left alone, because another process
+// may hold it.
+func (e Env) ReleaseLease(ctx context.Context, lease *Lease, outcome string) {
+	lease.StopRenewing()
+	release := lease.Release
+	if outcome == Interrupted {
+		release = lease.Abandon
+	}
+	if err := release(context.WithoutCancel(ctx), outcome); err != nil && !errors.Is(err, ledger.ErrLeaseLost) {
+		e.Log.Warn("cannot release the lease; it will expire", "err", err)
+	}
+}
+
+// IsLeaseLost reports whether ctx was canceled because its lease was lost.
+func IsLeaseLost(ctx context.Context) bool { return errors.Is(context.Cause(ctx), ledger.ErrLeaseLost) }

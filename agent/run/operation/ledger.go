@@ -1,0 +1,146 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// LedgerCheck checks whether the ledger can be trusted. It verifies the ledger only once,
+// so use one per operation. The zero value is ready to use.
+type LedgerCheck struct {
+	mu   sync.Mutex
+	done bool
+	err  error
+}
+
+// Findings returns why the ledger cannot be trusted for a target: it may lack the
+// site's holds, notes and history. It checks only targets whose state the agent itself
+// keeps.
+func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]finding.Finding, error) {
+	if !e.Gate.Hosted(target) {
+		return nil, nil
+	}
+	if e.Ledger != nil {
+		err := c.verify(ctx, e)
+		if errors.As(err, new(*ledger.Broken)) {
+			return []finding.Finding{finding.New(finding.LedgerBroken, "%s: %v", target.Name, err)}, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	unknown, err := UnknownRuns(ctx, e.Ledger, e.Backends, target.Name)
+	if err != nil || len(unknown) == 0 {
+		return nil, err
+	}
+	return []finding.Finding{finding.New(finding.LedgerEmpty,
+		"%s: a store has %ss of this target that were archived by %s", target.Name, target.Platform.Piece(), describeUnknownRuns(unknown))}, nil
+}
+
+// verify verifies the ledger once. A dry run verifies only the hash
+// chain, which covers the holds and notes that its report depends on.
+func (c *LedgerCheck) verify(ctx context.Context, e Env) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.done {
+		verify := e.Ledger.VerifyChain
+		if e.Gate.Mode() == connect.Apply {
+			verify = e.Ledger.Verify
+		}
+		_, c.err = verify(ctx)
+		c.done = ctx.Err() == nil // another task may still have time
+	}
+	return c.err
+}
+
+func describeUnknownRuns(runs []string) string {
+	if len(runs) == 1 {
+		return "a run that is not in the ledger, " + runs[0]
+	}
+	return fmt.Sprintf("%d runs that are not in the ledger, including %s", len(runs), runs[0])
+}
+
+// UnknownRuns returns the runs that archived segments of a queue manager (of any, if
+// empty) and are not in the ledger, except those from before an operator accepted the
+// ledger. With a nil ledger, all runs are unknown. An unreadable store is skipped: the
+// STORE query fails for it, which blocks deletion.
+func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, queueManager string) ([]string, error) {
+	saved, err := archivingRuns(ctx, backends, queueManager)
+	if err != nil || len(saved) == 0 {
+		return nil, err
+	}
+	var accepted time.Time
+	if l != nil {
+		if accepted, err = l.Accepted(ctx); err != nil {
+			return nil, err
+		}
+	}
+	var unknown []string
+	for _, run := range slices.Sorted(maps.Keys(saved)) {
+		known := saved[run].Before(accepted)
+		if l != nil && !known {
+			if known, err = l.Begun(ctx, run); err != nil {
+				return nil, err
+			}
+		}
+		if !known {
+			unknown = append(unknown, run)
+		}
+	}
+	return unknown, nil
+}
+
+// archivingRuns returns the runs that archived segments of a queue manager, with the time
+// of each run's last copy.
+func archivingRuns(ctx context.Context, backends map[string]store.Store, queueManager string) (map[string]time.Time, error) {
+	saved := make(map[string]time.Time)
+	for name, backend := range backends {
+		catalogue, ok := backend.(store.Catalogue)
+		if !ok {
+			continue
+		}
+		for entry, err := range catalogue.Entries(ctx, queueManager) {
+			if ctx.Err() != nil {
+				return nil, ctx.Err()
+			}
+			if err != nil {
+				continue
+			}
+			run := entry.Manifest.Run
+			if run == "" {
+				run = fmt.Sprintf("(unnamed, in store %s)", name)
+			}
+			if entry.Manifest.Made.After(saved[run]) {
+				saved[run] = entry.Manifest.Made
+			}
+		}
+	}
+	return saved, nil
+}
+
+// CheckStore returns an error wrapping store.ErrMissing if the ledger shows that
+// segments of the queue manager (of any, if empty) were archived to the named
+// store and their directory is gone. A store that was never used need not exist.
+func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name, queueManager string) error {
+	catalogue, ok := backends[name].(store.Catalogue)
+	if !ok || l == nil || queueManager != "" && catalogue.CheckExists(queueManager) == nil {
+		return nil
+	}
+	targets, err := l.ArchivedTargets(ctx, name, queueManager)
+	for _, target := range targets {
+		err = cmp.Or(err, catalogue.CheckExists(target))
+	}
+	return err
+}

@@ -1,0 +1,100 @@
+// Package operation provides what a run, a restore and a prune have in common: their
+// environment, leases that are renewed in the background, the checks that the ledger can
+// be trusted, and the comparison of segments with their copies.
+package operation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Env is the environment of one run, restore or prune.
+type Env struct {
+	ID   string // of the operation in the ledger
+	Host string // of this process
+	By   string // describes the host and process, for display
+
+	// Gate connects to the targets. In plan mode it provides no writer.
+	Gate connect.Gate
+	// Simulated names the targets that are simulated.
+	Simulated []string
+
+	// Ledger may be nil; each operation documents whether it needs one.
+	Ledger *ledger.Ledger
+	// LeaseDuration defaults to DefaultLeaseDuration.
+	LeaseDuration time.Duration
+
+	Stores   map[string]connect.Store // the settings that commands need, by store name
+	Backends map[string]store.Store   // the stores, by name
+
+	Log *slog.Logger
+	Now func() time.Time
+}
+
+// Owner returns the name under which the operation takes leases and changes holds.
+func (e Env) Owner() string { return cmp.Or(e.By, e.Host, "mqhk") }
+
+// The outcomes of an operation, and of a task on a target.
+const (
+	Planned     = "planned"     // a dry run completed
+	Applied     = "done"        // all actions succeeded
+	Partial     = "partial"     // some did not, or a finding is critical
+	Failed      = "failed"      // a plugin or a connection failed
+	Interrupted = "interrupted" // by a signal or a timeout
+	Skipped     = "skipped"     // all tasks were locked by other agents
+)
+
+// ConnectionError reports that a target could not be reached.
+type ConnectionError struct{ Err error }
+
+func (e *ConnectionError) Error() string { return e.Err.Error() }
+
+func (e *ConnectionError) Unwrap() error { return e.Err }
+
+// ErrNoLedger means that an operation that must be recorded has no ledger.
+var ErrNoLedger = errors.New("a ledger is required")
+
+// Observe opens a read-only connection to a target and calls do with an empty query
+// cache.
+func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.Cache)) error {
+	reader, err := e.Gate.Reader(ctx, target)
+	if err != nil {
+		return &ConnectionError{err}
+	}
+	defer func() {
+		if err := reader.Close(); err != nil {
+			e.Log.Warn("closing the connection", "target", target.String(), "err", err)
+		}
+	}()
+	do(querycache.New(reader))
+	return nil
+}
+
+// NewRecord returns the unfinished record of an operation that an operator started on
+// one target. The task is also the record's mode. The target has no observation time, so
+// the operation does not count as its first run (see [ledger.Ledger.Known]).
+func (e Env) NewRecord(target mq.Target, task string) record.Record {
+	unknown := record.Readiness{Ready: recovery.ReadinessUnknown.String()}
+	t := record.Target{
+		Name: target.Name, Platform: string(target.Platform), Policy: "by hand", Task: task,
+		Recovery: record.Recovery{Needs: []record.Point{}, Outlook: record.Outlook{Restart: unknown, Rebuild: unknown, StartUpDamage: unknown}},
+		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
+		Findings: []finding.Finding{}, Unanswered: []string{}, Pictures: []record.Picture{},
+	}
+	return record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{
+		ID: e.ID, Mode: task, Host: e.Host, Started: e.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
+		Simulated: e.Simulated, Plugins: []record.Plugin{},
+	}}
+}

@@ -1,0 +1,145 @@
+package run
+
+import (
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Options configures a run.
+type Order /*rename:Order:Options*/ struct {
+	ID       string
+	Host     string // of this process
+	Policies []policies.Policy
+	Targets  []mq.Target
+	Stores   map[string]connect.Store // the settings that commands need, by store name
+	Gate     connect.Gate
+	// Simulated names the targets that are simulated.
+	Simulated []string
+	Plugins   Plugins
+	Log       *slog.Logger
+	Progress  func(target, message string) // optional
+	Now       func() time.Time
+	// After is used to wait. The default is time.After.
+	After func(time.Duration) <-chan time.Time
+	// BytesToFree, if positive, adds to each plan a report on how to free that much space
+	// by relaxing the policy.
+	Need/*rename:Need:BytesToFree*/ int64
+	// Sequential plans the tasks of a target one at a time, so that a recorded transcript
+	// always has its queries in the same order.
+	InTurn/*rename:InTurn:Sequential*/ bool
+
+	// Ledger records the run. [Run] requires it. For [Plan] it may be nil or read-only.
+	Ledger *ledger.Ledger
+	// Backends holds the stores by name.
+	Keepers/*rename:Keepers:Backends*/ map[string]store.Store
+	// Constraints returns the retention constraints of all scheduled tasks that may
+	// delete on a target, including tasks outside this run. A segment is deleted only if
+	// all of them permit it. It is required: without it, [Plan], [PlanToSave] and [Run]
+	// return [ErrNoConstraints].
+	Binds/*rename:Binds:Constraints*/ func(mq.Target) []Binding
+	// ConfigChanged reports whether the configuration files differ from those that these
+	// options were built from. An apply calls it before each action or batch of deletions
+	// and stops if they do. It is nil if there are no such files.
+	ConfigChanged func() bool
+	// Key identifies a scheduled run, and is empty for a manual one. Late is set if the
+	// run makes up for a missed one.
+	Key  string
+	Late bool
+	// By describes the host and process, for display.
+	By string
+	// Lease is how long a lease lasts without renewal. The default is two minutes.
+	Lease time.Duration
+	// SavedPlan, if set, is applied instead of making a new plan.
+	Kept/*rename:Kept:SavedPlan*/ *planfile.Plan
+}
+
+// Env returns the part of the options that a restore or a prune also needs.
+func (o Order) Env() operation.Env {
+	return operation.Env{
+		ID: o.ID, Host: o.Host, By: o.By, Gate: o.Gate, Simulated: o.Simulated,
+		Ledger: o.Ledger, LeaseDuration: o.Lease, Stores: o.Stores, Backends: o.Keepers,
+		Log: o.Log, Now: o.Now,
+	}
+}
+
+// job is one task of one policy on one target.
+type job struct {
+	target    mq.Target
+	policy    policies.Policy
+	task      policies.Task
+	request   plugins.Request
+	lease     *operation.Lease // nil unless the run is recorded
+	saved     *planfile.Task   // nil unless a saved plan is applied
+	pluginErr error            // why its plugin is unusable, or nil
+}
+
+// name returns "policy/task".
+func (j job) name() string { return j.policy.Name + "/" + j.task.Name }
+
+func (j job) driver() platform.Driver { return drivers.For(j.target) }
+
+func (j job) info() platform.Info { return j.driver().Info() }
+
+// constraint returns the retention that the job's own task requires.
+func (j job) constraint() Binding {
+	b := BindingOf(j.policy, j.task)
+	b.Promise = j.request.Promise
+	return b
+}
+
+// needsSnapshot reports whether the agent observes the log to check these actions.
+func (j job) needsSnapshot(actions ...plugins.Action) bool {
+	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a plugins.Action) bool {
+		return a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
+	})
+}
+
+// jobs returns the run's jobs, ordered by target and then by policy.
+func (o Order) jobs() []job {
+	var list []job
+	for _, target := range o.Targets {
+		for _, policy := range o.Policies {
+			for _, task := range policy.Tasks {
+				if target.Matches(task.Targets) {
+					list = append(list, job{target: target, policy: policy, task: task})
+				}
+			}
+		}
+	}
+	return list
+}
+
+// UnmatchedTasks returns the tasks that match no target, as policy/task. A bundled policy
+// has a task for each platform and few sites have them all, so its tasks are listed only
+// if none matches.
+func (o Order) Idle /*rename:Idle:UnmatchedTasks*/ () []string {
+	var unmatched []string
+	for _, policy := range o.Policies {
+		var tasks []string
+		for _, task := range policy.Tasks {
+			used := false
+			for _, target := range o.Targets {
+				used = used || target.Matches(task.Targets)
+			}
+			if !used {
+				tasks = append(tasks, policy.Name+"/"+task.Name)
+			}
+		}
+		if !policy.Bundled || len(tasks) == len(policy.Tasks) {
+			unmatched = append(unmatched, tasks...)
+		}
+	}
+	return unmatched
+}

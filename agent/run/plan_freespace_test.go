@@ -1,0 +1,222 @@
+package run
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// extentInventory returns a log of S0000100.LOG to S0000105.LOG, 100 bytes each. MEDIALOG
+// is the third extent and RECLOG the fifth.
+func extentInventory() recovery.Inventory {
+	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true, Weakest: recovery.FastStartup}
+	for i := range 6 {
+		inv.Segments = append(inv.Segments, recovery.Segment{
+			ID:   recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(100 + i)},
+			From: recovery.Position(i + 1), To: recovery.Position(i + 1), Bytes: 100, State: recovery.Online,
+		})
+	}
+	inv.Segments[5].State = recovery.Current
+	inv.Needs = []recovery.Need{{Kind: recovery.Restart, From: 5, Source: "RECLOG"}, {Kind: recovery.Media, From: 3, Source: "MEDIALOG"}}
+	return inv
+}
+
+// freeSpaceReport returns the record of a request to free space in extentInventory.
+func freeSpaceReport(need int64, change func(*runner, *job, *jobPlan)) record.Target {
+	r := newRunner(Order{Binds: noConstraints, Need: need, Gate: connect.New(connect.Plan, nil)})
+	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
+		task: policies.Task{Name: "extents", Store: "vault"}}
+	j.request.Promise = recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+	p := jobPlan{snapshot: snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}}}}
+	r.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
+	if change != nil {
+		change(r, &j, &p)
+	}
+	r.reportFreeSpace(j, &p)
+	return p.record
+}
+
+func TestFreeSpaceSteps(t *testing.T) {
+	tests := []struct {
+		name    string
+		need    int64
+		change  func(*runner, *job, *jobPlan)
+		steps   string // cost:first-last, with + if a precondition is missing
+		missing string // text of the missing precondition
+		blocked string
+		met     bool
+	}{
+		{name: "the policy is enough", need: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
+		{name: "no space requested"},
+		{name: "more than there is", need: 401, steps: "nothing:100-101 rebuild:102-103"},
+		{name: "no store", need: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
+			steps: "nothing:100-101 rebuild:102-103+", missing: "names no store", met: true},
+		{name: "store not configured", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
+			steps: "nothing:100-101 rebuild:102-103+", missing: "not configured", met: true},
+		{name: "a store on the same disk", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
+			r.Stores["vault"] = connect.Store{Kind: "directory", Disk: true}
+		}, steps: "nothing:100-101 rebuild:102-103+", missing: "file system of the log", met: true},
+		{name: "external store", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
+			steps: "nothing:100-101 rebuild:102-103+", missing: "the site must save them first", met: true},
+		{name: "another policy applies", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
+			r.Binds = func(mq.Target) []Binding {
+				return []Binding{{Policy: "nightly", Promise: recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
+			}
+		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which also applies to this target, retains 2 of them", met: true},
+		{name: "an exceeded limit does not block", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
+			j.request.Promise.MaxPercent = 10
+			p.record.Findings = []finding.Finding{finding.New(finding.TooMuchAtOnce, "QM1: 2 of 6")}
+		}, steps: "limits:100-101 rebuild:102-103", met: true},
+		{name: "a critical finding of the plan", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: Q1"), finding.New(finding.DirectoryNotProven, "QM1: no amqhlctl.lfh")}
+		}, blocked: "QM1: no amqhlctl.lfh"},
+		{name: "blocked by the guard", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+			p.blocked = true
+			p.record.Findings = []finding.Finding{finding.New(finding.OtherPolicyKeeps, "policy nightly keeps S0000100.LOG")}
+		}, blocked: "policy nightly keeps"},
+		{name: "missing data", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+			p.snapshot.Inventories[0].Open = []finding.Finding{finding.New(finding.NotAnswered, "QM1: no response")}
+		}, blocked: "deletion blocked: QM1: no response"},
+		{name: "z/OS", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
+			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
+		}, blocked: "on zos the log alone does not show"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			rec := freeSpaceReport(test.need, test.change)
+			if test.need == 0 {
+				if rec.Need != nil || len(rec.Findings) > 0 {
+					t.Errorf("%+v", rec)
+				}
+				return
+			}
+			got := rec.Need
+			if steps := formatSteps(*got); steps != test.steps {
+				t.Errorf("steps %s, want %s", steps, test.steps)
+			}
+			if !strings.HasPrefix(got.Blocked, test.blocked) || (got.Blocked == "") != (test.blocked == "") || got.Met != test.met {
+				t.Errorf("blocked %q, met %t", got.Blocked, got.Met)
+			}
+			for _, s := range got.Steps {
+				if len(s.Missing) > 0 && !strings.Contains(strings.Join(s.Missing, "; "), test.missing) {
+					t.Errorf("missing %q, want %q", s.Missing, test.missing)
+				}
+			}
+			warned := slices.ContainsFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NeedNotMet })
+			if warned == test.met || !slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) }) && test.name != "a critical finding of the plan" {
+				t.Errorf("%+v", rec.Findings)
+			}
+		})
+	}
+}
+
+func formatSteps(need record.Need) string {
+	var list []string
+	for _, s := range need.Steps {
+		text := s.Cost + ":" + strings.Trim(s.First, "S0.LOG") + "-" + strings.Trim(s.Last, "S0.LOG")
+		if len(s.Missing) > 0 {
+			text += "+"
+		}
+		list = append(list, strings.ReplaceAll(text, ":1-", ":100-"))
+	}
+	return strings.Join(list, " ")
+}
+
+func TestFreeSpaceHints(t *testing.T) {
+	retainedByReason := func(change func(*recovery.Inventory)) map[string]record.NeedRest {
+		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
+			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: the media point stays for Q1")}
+			change(&p.snapshot.Inventories[0])
+		})
+		if !slices.Equal(rec.Need.Hints, []string{"QM1: the media point stays for Q1"}) {
+			t.Errorf("hints %q", rec.Need.Hints)
+		}
+		rest := make(map[string]record.NeedRest)
+		for _, r := range rec.Need.Rest {
+			rest[r.Reason] = r
+		}
+		return rest
+	}
+	for _, test := range []struct {
+		change       func(*recovery.Inventory)
+		reason, hint string
+		segments     int
+	}{
+		{func(*recovery.Inventory) {}, "needed-restart", "UOWLOG", 1},
+		{func(*recovery.Inventory) {}, "current", "", 1},
+		{func(inv *recovery.Inventory) {
+			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Hold, From: 1, Source: "hold 7 case 4711"})
+		}, "on-hold", "mqhk hold lift", 4},
+		{func(inv *recovery.Inventory) { inv.Remover = recovery.ByManager }, "queue-manager-removes", "", 2},
+		{func(inv *recovery.Inventory) { inv.Remover = recovery.ByManager }, "needed-media", "rcdmqimg", 2},
+		{func(inv *recovery.Inventory) { inv.Remover = recovery.OnceReported }, "not-archived", "SET LOG ARCHIVED", 0},
+		{func(inv *recovery.Inventory) {
+			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Replay, From: 2, Source: "note 9"})
+		}, "needed-replay", "mqhk note replayed", 3},
+	} {
+		got, ok := retainedByReason(test.change)[test.reason]
+		if !ok || !strings.Contains(got.Hint, test.hint) && test.segments > 0 || (test.hint == "") != (got.Hint == "") || test.segments > 0 && got.Segments != test.segments {
+			t.Errorf("%s: %+v", test.reason, got)
+		}
+	}
+}
+
+// REDUCELOG is suggested only where the queue manager manages its extents.
+func TestFreeSpaceReusableExtents(t *testing.T) {
+	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.OnceReported} {
+		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
+			p.snapshot.Inventories[0].Remover = remover
+			p.snapshot.Reusable = []platform.File{{Name: "R0000007.LOG", Bytes: 100}, {Name: "R0000009.LOG", Bytes: 100}}
+		})
+		got := rec.Need.Rest[0]
+		if got.Reason != "reuse" || got.First != "R0000007.LOG" || got.Last != "R0000009.LOG" || got.Segments != 2 || got.Bytes != 200 {
+			t.Errorf("%+v", got)
+		}
+		if strings.Contains(got.Hint, "RESET QMGR TYPE(REDUCELOG)") != (remover != recovery.ByHousekeeper) {
+			t.Errorf("removed by %d: %q", remover, got.Hint)
+		}
+	}
+}
+
+func TestStepInstructions(t *testing.T) {
+	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
+		task: policies.Task{Name: "extents"}, request: plugins.Request{Promise: recovery.Promise{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
+	if got, want := stepInstructions(j, j.request.Promise), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+	weak := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
+	want := `set strategy = "fast-startup", no max_deletes in limits, no max_percent in limits, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
+		"then mqhk run --policy site --target multiplatforms/QM1 --apply"
+	if got := stepInstructions(j, weak); got != want {
+		t.Errorf("%s\nwant %s", got, want)
+	}
+	j.policy.Bundled = true
+	if got := stepInstructions(j, weak); !strings.Contains(got, "mqhk policy show --source site") {
+		t.Error(got)
+	}
+	for cost := recovery.CostNothing; cost <= recovery.CostRestart; cost++ {
+		if describeCost(cost) == "" {
+			t.Errorf("cost %s has no description", cost)
+		}
+	}
+}
+
+func TestWorstOutlook(t *testing.T) {
+	ready := func(restart, rebuild recovery.Readiness) recovery.Outlook {
+		return recovery.Outlook{Restart: recovery.Recovery{Ready: restart}, Rebuild: recovery.Recovery{Ready: rebuild}}
+	}
+	got := worstOutlook([]recovery.Outlook{ready(recovery.AtOnce, recovery.RestoreFirst), ready(recovery.RestoreFirst, recovery.AtOnce), ready(recovery.AtOnce, recovery.ReadinessUnknown)})
+	if got.Restart.Ready != recovery.RestoreFirst || got.Rebuild.Ready != recovery.ReadinessUnknown {
+		t.Errorf("%+v", got)
+	}
+}

@@ -1,0 +1,213 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// ErrNothingToSave means that a plan has no action that may be performed.
+var ErrNothingToKeep = /*rename:ErrNothingToKeep:ErrNothingToSave*/ errors.New("the plan has no actions to perform")
+
+// PlanToSave is like [Plan], and also returns the plan in a form that can be saved and
+// applied later. Tasks that are blocked or have no actions are omitted; if none remain,
+// the error is [ErrNothingToSave].
+func PlanToKeep /*rename:PlanToKeep:PlanToSave*/ (ctx context.Context, opts Order) (record.Record, planfile.Plan, error) {
+	r := newRunner(opts)
+	r.isSaving = true
+	defer r.stopPlugins()
+	rec, err := r.plan(ctx)
+	if err != nil {
+		return rec, planfile.Plan{}, err
+	}
+	if len(r.toSave) == 0 {
+		return rec, planfile.Plan{}, ErrNothingToKeep
+	}
+	slices.SortFunc(r.toSave, func(a, b planfile.Task) int { return strings.Compare(a.String(), b.String()) })
+	saved, err := planfile.New(opts.Now(), opts.Host, r.toSave)
+	return rec, saved, err
+}
+
+// addToSavedPlan adds a job's plan to the plan being saved, if there is one.
+func (r *runner) addToSavedPlan(j job, plugin record.Plugin, p jobPlan) {
+	if !r.isSaving || p.blocked || len(p.plan.Actions) == 0 {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.toSave = append(r.toSave, savedTask(j, plugin, p.plan))
+}
+
+// selectSavedJobs returns only the jobs in the saved plan, if there is one, each with its
+// saved task.
+func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
+	if r.Kept == nil {
+		return jobs, nil
+	}
+	var selected []job
+	for _, t := range r.Kept.Tasks {
+		i := slices.IndexFunc(jobs, func(j job) bool {
+			return j.policy.Name == t.Policy && j.task.Name == t.Task && j.target.Name == t.Target && string(j.target.Platform) == t.Platform
+		})
+		if i < 0 {
+			return nil, &planfile.RejectedError{planfile.TargetUnknown, t.String(), "the task or the target is no longer configured"}
+		}
+		j := jobs[i]
+		j.saved = &t
+		selected = append(selected, j)
+	}
+	return selected, nil
+}
+
+// registerSavedPlan stores the saved plan in the ledger. It fails if the plan was already
+// applied or if any of its tasks could not be locked.
+func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record) error {
+	if r.Kept == nil {
+		return nil
+	}
+	if len(rec.Run.Skipped) > 0 {
+		s := rec.Run.Skipped[0]
+		return fmt.Errorf("the plan was not applied: %s on %s: %s", s.Task, s.Target, s.Why)
+	}
+	rec.Run.Plan = r.Kept.ID
+	text, err := r.Kept.Text()
+	if err != nil {
+		return err
+	}
+	if err := r.Ledger.Keep(ctx, r.Kept.ID, text); err != nil && !errors.Is(err, ledger.ErrKept) {
+		return err
+	}
+	taken, err := r.Ledger.Taken(ctx, r.Kept.ID)
+	if err == nil && taken {
+		err = ledger.ErrTaken
+	}
+	return err
+}
+
+// consumeSavedPlan marks the saved plan as applied so that it cannot run again. It is
+// called just before the first change, so a rejected plan is not used up.
+func (r *runner) consumeSavedPlan(ctx context.Context) error {
+	if r.Kept == nil {
+		return nil
+	}
+	r.consumeOnce.Do(func() { _, r.consumeErr = r.Ledger.Take(ctx, r.Kept.ID, r.Env().Owner()) })
+	return r.consumeErr
+}
+
+// planFromSaved uses the saved actions instead of calling the plugin, if they are still
+// valid.
+func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cache) (jobPlan, error) {
+	plugin, err := r.plugin(j.task.Plugin)
+	if err != nil {
+		return jobPlan{}, err
+	}
+	snap, err := snapshot.Take(ctx, cache.View(), j.target, j.constraint().retention())
+	if err != nil {
+		return jobPlan{}, err
+	}
+	current := planfile.State{policies.Digest(j.policy), pluginRecord(j.task.Plugin, plugin), snap.Inventories}
+	if err := r.Kept.Check(r.Now(), *j.saved, current); err != nil {
+		return jobPlan{}, err
+	}
+	plan := plugins.Plan{Actions: make([]plugins.Action, len(j.saved.Actions))}
+	for i, a := range j.saved.Actions {
+		plan.Actions[i] = a.Planned()
+	}
+	if j.needsSnapshot(plan.Actions...) {
+		plan.Decision = snap.Decide(j.constraint().retention())
+	} else if err := r.rebaseCommands(ctx, j, plan.Actions, cache); err != nil {
+		return jobPlan{}, err
+	}
+	if j.info().Migrates {
+		restrictVerdicts(plan)
+	}
+	p := jobPlan{plan: plan, record: r.planRecord(j, plan, nil)}
+	if err := r.checkPlan(ctx, j, &p, cache, validatePlan(j, plugin.Describe(), plan, nil)); err != nil {
+		return jobPlan{}, err
+	}
+	return p, nil
+}
+
+// rebaseCommands gives saved commands the items of a fresh plan. The items hold the
+// state that a confirmation compares with; with saved ones, any backup taken since
+// planning would confirm this one. The saved plan is refused if the plugin no longer
+// plans one of its commands.
+func (r *runner) rebaseCommands(ctx context.Context, j job, saved []plugins.Action, cache *querycache.Cache) error {
+	var fresh plugins.Plan
+	_, err := r.callPlugin(ctx, j, func(p *runningPlugin) (err error) {
+		fresh, err = p.Plan(ctx, j.request, cache.View(), r.progress(j.target))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for i, a := range saved {
+		if a.Kind != plugins.KindCommand {
+			continue
+		}
+		at := slices.IndexFunc(fresh.Actions, func(f plugins.Action) bool { return f.Command == a.Command })
+		if at < 0 {
+			return &planfile.RejectedError{planfile.CommandOutdated, j.saved.String(), fmt.Sprintf("the plugin no longer plans %s; make a new plan", a.Command.Text)}
+		}
+		saved[i].Items = fresh.Actions[at].Items
+	}
+	return nil
+}
+
+// restrictVerdicts makes the verdicts agree with the actions of a saved plan. With
+// dual logs, more is eligible than one run may remove.
+func restrictVerdicts(plan plugins.Plan) {
+	kinds := make(map[recovery.SegmentID]plugins.Kind, len(plan.Actions))
+	for _, a := range plan.Actions {
+		kinds[a.Segment] = a.Kind
+	}
+	for _, m := range plan.Decision.Managers {
+		for i, v := range m.Verdicts {
+			switch kind := kinds[m.Inventory.Segments[i].ID]; {
+			case kind == plugins.KindArchive:
+				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Archive, Reason: "saved-plan", Why: "the saved plan migrates it"}
+			case kind != plugins.KindDelete && v.Kind.Goes():
+				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: "saved-plan", Why: "it is not in the saved plan"}
+			}
+		}
+	}
+}
+
+// savedTask returns the saved form of a job's plan.
+func savedTask(j job, plugin record.Plugin, plan plugins.Plan) planfile.Task {
+	t := planfile.Task{
+		Target: j.target.Name, Platform: string(j.target.Platform),
+		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name,
+		Plugin: plugin, Strategy: j.task.Strategy.String(), Promise: guaranteeRecord(effectiveStrategy(j)),
+		Findings: append(append([]finding.Finding{}, plan.Findings...), plan.Decision.Findings...),
+		Managers: []planfile.QueueManager{}, Actions: []planfile.Action{},
+	}
+	for _, manager := range plan.Decision.Managers {
+		m := planfile.NewQueueManager(manager.Inventory)
+		if j.info().StablePositions {
+			restart := snapshot.RestartPosition(manager.Inventory)
+			m.Restart = &restart
+		}
+		t.Managers = append(t.Managers, m)
+		for i, s := range manager.Inventory.Segments {
+			countSegment(&t.Totals, s, manager.Verdicts[i])
+		}
+	}
+	unsaved := unsavedSegments(plan)
+	for _, a := range plan.Actions {
+		t.Actions = append(t.Actions, planfile.NewAction(a, a.Kind == plugins.KindDelete && unsaved[a.Segment]))
+	}
+	return t
+}

@@ -1,0 +1,154 @@
+package run
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// localLogPath returns the local path of the log that a plan archives, or "" if the log
+// is remote or nothing is archived.
+func (r *runner) localLogPath(j job, plan plugins.Plan) string {
+	for _, a := range plan.Actions {
+		if a.Kind == plugins.KindArchive {
+			return r.Gate.LogHere(j.target, a.Object)
+		}
+	}
+	return ""
+}
+
+// storeFindings returns the problems of the job's store. logPath is the local path of the
+// log, or "".
+func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
+	name := j.task.Store
+	settings, ok := r.Stores[name]
+	report := func(code finding.Code, format string, args ...any) []finding.Finding {
+		return []finding.Finding{finding.About(j.target.Name, code, format, args...)}
+	}
+	switch {
+	case j.info().Migrates:
+		return nil // DFSMShsm migrates the data sets
+	case name == "":
+		return report(finding.StoreNotConfigured, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
+	case !ok:
+		return report(finding.StoreNotConfigured, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
+	case j.info().SaveFiles && settings.Library == "":
+		return report(finding.StoreUnfit, "store %s names no library for save files, which are needed to read a receiver", name)
+	}
+	switch err := r.checkStore(name, logPath); {
+	case err != nil:
+		return report(finding.StoreUnfit, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
+	case settings.Disk:
+		return report(finding.StoreSameDisk, "store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
+	}
+	return nil
+}
+
+// checkStore returns why a store would reject copies of a log, as far as that can be
+// known in advance.
+func (r *runner) checkStore(name, logPath string) error {
+	if backend, ok := r.Keepers[name].(store.Local); ok {
+		return backend.CheckLog(logPath)
+	}
+	return nil
+}
+
+// lacksStore reports whether the job has no usable store.
+func (r *runner) lacksStore(j job, plan plugins.Plan) bool {
+	return slices.ContainsFunc(r.storeFindings(j, r.localLogPath(j, plan)), func(f finding.Finding) bool {
+		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnfit
+	})
+}
+
+// skipArchivesWithoutStore skips the plan's archive actions if there is no usable store,
+// and returns the other actions. The findings give the reason.
+func (a *applier) skipArchivesWithoutStore(plan plugins.Plan) []plugins.Action {
+	if !a.lacksStore(a.job, plan) {
+		return plan.Actions
+	}
+	var archives, others []plugins.Action
+	for _, action := range plan.Actions {
+		if action.Kind == plugins.KindArchive {
+			archives = append(archives, action)
+		} else {
+			others = append(others, action)
+		}
+	}
+	a.skipAll(archives, "no usable store")
+	return others
+}
+
+// blockedByArchives returns the number and size of the deletes that depend, directly or
+// indirectly, on an archive action.
+func blockedByArchives(plan plugins.Plan) (segments int, bytes int64) {
+	sizes := make(map[recovery.SegmentID]int64)
+	for _, manager := range plan.Decision.Managers {
+		for _, s := range manager.Inventory.Segments {
+			sizes[s.ID] = s.Bytes
+		}
+	}
+	blocked := make(map[string]bool)
+	for _, a := range plan.Actions {
+		if a.Kind != plugins.KindArchive && !slices.ContainsFunc(a.After, func(id string) bool { return blocked[id] }) {
+			continue
+		}
+		blocked[a.ID] = true
+		if a.Kind == plugins.KindDelete {
+			segments++
+			bytes += sizes[a.Segment]
+		}
+	}
+	return segments, bytes
+}
+
+// externalStore is the kind of store that the site manages. mqhk copies nothing, and
+// retains a segment until the system reports it as saved.
+const externalStore = "external"
+
+// holdForExternalStore removes from a plan the segments that it would archive, and the
+// actions that depend on them. They wait until the site has saved them.
+func holdForExternalStore(j job, plan *plugins.Plan) {
+	held := make(map[recovery.SegmentID]bool)
+	for m := range plan.Decision.Managers {
+		holdUnsavedSegments(j.task.Store, &plan.Decision.Managers[m], held)
+	}
+	if len(held) == 0 {
+		return
+	}
+	dropped := make(map[string]bool)
+	plan.Actions = slices.DeleteFunc(plan.Actions, func(a plugins.Action) bool {
+		if held[a.Segment] || slices.ContainsFunc(a.After, func(id string) bool { return dropped[id] }) {
+			dropped[a.ID] = true
+			return true
+		}
+		return false
+	})
+	plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
+		j.target.Name, j.target.Platform.Pieces(len(held)), j.task.Store))
+}
+
+func holdUnsavedSegments(store string, m *recovery.ManagerDecision, held map[recovery.SegmentID]bool) {
+	var first recovery.SegmentID
+	m.Verdicts = slices.Clone(m.Verdicts)
+	for i := range m.Verdicts {
+		v, id := &m.Verdicts[i], m.Inventory.Segments[i].ID
+		switch {
+		case v.Kind == recovery.ArchiveDelete:
+			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: string(finding.NotSaved), Why: fmt.Sprintf("store %s is external: waiting for the site to save it", store)}
+			held[id] = true
+			if first.Name == "" {
+				first = id
+			}
+		case v.Kind.Goes() && m.Inventory.Ordered && first.Name != "":
+			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: "behind", Why: "waiting for " + first.String() + ": segments are deleted oldest first"}
+			held[id] = true
+		}
+	}
+	if first.Name != "" { // all required segments now stay on the system
+		m.Outlook = recovery.Decide([]recovery.Inventory{m.Inventory}, recovery.Promise{}).Managers[0].Outlook
+	}
+}

@@ -1,0 +1,305 @@
+package planfile
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/agent/run/internal/logtest"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// plannedJournal is the journal that these tests' plan was made on. The plan deletes
+// receivers 1 to 4.
+var plannedJournal = logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}
+
+func TestCheckAcceptsAdvancedPoints(t *testing.T) {
+	saved := planFor(t, plannedJournal)
+	for name, log := range map[string]logtest.Journal{
+		"nothing changed":                       plannedJournal,
+		"both marks moved":                      {From: 1, To: 9, Restart: 9, Media: 6},
+		"new receivers, marks where they were":  {From: 1, To: 14, Restart: 8, Media: 5},
+		"new receivers, marks in them":          {From: 1, To: 14, Restart: 14, Media: 13},
+		"the media mark passed the restart one": {From: 1, To: 14, Restart: 8, Media: 12},
+	} {
+		if err := saved.Check(logtest.ObservedAt.Add(time.Hour), saved.Tasks[0], stateFor(saved, log.Inventory())); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	for name, now := range map[string]time.Time{
+		"at once": logtest.ObservedAt, "after 24 hours": logtest.ObservedAt.Add(24 * time.Hour), "a clock a minute behind": logtest.ObservedAt.Add(-time.Minute),
+	} {
+		if err := saved.Check(now, saved.Tasks[0], stateFor(saved, plannedJournal.Inventory())); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
+	saved := planFor(t, plannedJournal)
+	for name, change := range map[string]func(*recovery.Inventory){
+		"a later entry": func(inv *recovery.Inventory) { inv.Needs[0].Entry = logtest.EntryTime(8, 30) },
+		"another source": func(inv *recovery.Inventory) {
+			inv.Needs[0].Source, inv.Needs[0].Entry = "RECLOG of DISPLAY QMSTATUS", ""
+		},
+		"the order of needs": func(inv *recovery.Inventory) { inv.Needs[0], inv.Needs[1] = inv.Needs[1], inv.Needs[0] },
+		"a hold": func(inv *recovery.Inventory) {
+			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Hold, From: 1})
+		},
+		"the rest changed":    func(inv *recovery.Inventory) { inv.Segments[5].Fingerprint = "restored" },
+		"one was saved":       func(inv *recovery.Inventory) { inv.Segments[0].State = recovery.Freed },
+		"an empty one before": func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, emptyReceiver()) },
+		"a second restart mark that is newer": func(inv *recovery.Inventory) {
+			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Restart, From: 9, Name: logtest.ReceiverName(9), Source: "RECLOG"})
+		},
+	} {
+		inv := plannedJournal.Inventory()
+		change(&inv)
+		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, inv)); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// emptyReceiver returns a receiver that was never attached.
+func emptyReceiver() recovery.Segment {
+	return recovery.Segment{ID: logtest.ReceiverID(90), From: 90, To: 90, State: recovery.Empty}
+}
+
+func TestCheckRejects(t *testing.T) {
+	saved := planFor(t, plannedJournal)
+	now := func(l logtest.Journal, change func(*recovery.Inventory)) State {
+		inv := l.Inventory()
+		if change != nil {
+			change(&inv)
+		}
+		return stateFor(saved, inv)
+	}
+	other := func(change func(*State)) State {
+		p := now(plannedJournal, nil)
+		change(&p)
+		return p
+	}
+	for _, test := range []struct {
+		name   string
+		after  time.Duration
+		state  State
+		reason Reason
+		want   string
+	}{
+		{"more than a day", 24*time.Hour + 1, now(plannedJournal, nil), TooOld, "24h0m0s"},
+		{"a clock behind", -time.Minute - 1, now(plannedJournal, nil), TooOld, "clock shows 2026-05-28T01:58:59Z"},
+		{"no inventory", 0, stateFor(saved), TargetUnknown, "ORDERS"},
+		{"two inventories", 0, stateFor(saved, plannedJournal.Inventory(), plannedJournal.Inventory()), TargetUnknown, "ORDERS"},
+		{"another policy", 0, other(func(p *State) { p.PolicyDigest = "0" }), PolicyDiffers, "is now 0"},
+		{"another plugin", 0, other(func(p *State) { p.Plugin.Name = "diary" }), PluginDiffers, "diary 1.0.0"},
+		{"another version", 0, other(func(p *State) { p.Plugin.Version = "1.0.1" }), PluginDiffers, "journal 1.0.1"},
+		{"another file", 0, other(func(p *State) { p.Plugin.SHA256 = "5f1f" }), PluginDiffers, "SHA-256 5f1f"},
+		{"another journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "QMORDERS/AMQBJRN" }), IncarnationChanged, "AMQBJRN"},
+		{"no journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is now ""`},
+		{"the restart mark went back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point went back from AMQA000008"},
+		{"the media mark went back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), PointRegressed, "media point"},
+		{"back within its receiver", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs[1].Entry = logtest.EntryTime(4, 59) }), PointRegressed, "media point"},
+		{"back, by another source", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Needs[0].Source = "RECLOG" }), PointRegressed, "cannot verify"},
+		{"a mark is gone", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs = inv.Needs[:1] }), PointRegressed, "is now unknown"},
+		{"nothing is known", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Needs = nil, nil }), PointRegressed, "is now unknown"},
+		{"before everything", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs[1].Name, inv.Needs[1].From = "", 0 }), PointRegressed, "in an unnamed segment"},
+		{"no receiver in common", 0, now(logtest.Journal{From: 50, To: 60, Restart: 58, Media: 55}, nil), PointRegressed, "cannot verify"},
+		{"one vanished", 0, now(logtest.Journal{From: 2, To: 9, Restart: 8, Media: 5}, nil), SegmentMissing, "AMQA000001 is no longer on the system"},
+		{"one is absent", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentMissing, "AMQA000004"},
+		{"name reused", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "attached later" }), SegmentChanged, "attached later"},
+		{"without a fingerprint", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "" }), SegmentChanged, `is now ""`},
+		{"in another library", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].ID.Library = "OTHER" }), SegmentMissing, "QMORDERS/AMQA000004"},
+		{"twice in the list", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[2] = inv.Segments[3]; inv.Segments[0] = inv.Segments[3] }), SegmentMissing, "AMQA000001"},
+		{"listed twice", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, inv.Segments[3]) }), SegmentChanged, "listed twice"},
+	} {
+		err := saved.Check(logtest.ObservedAt.Add(test.after), saved.Tasks[0], test.state)
+		var rejected *RejectedError
+		if !errors.As(err, &rejected) || !errors.Is(err, test.reason) || rejected.Task != "conservative/receivers on ORDERS" || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %v, want %s with %q", test.name, err, test.reason, test.want)
+		}
+	}
+	foreign := saved.Tasks[0]
+	foreign.Target = "PAYROLL"
+	if err := saved.Check(logtest.ObservedAt, foreign, now(plannedJournal, nil)); !errors.Is(err, TargetUnknown) {
+		t.Errorf("a task that is not in the plan: %v", err)
+	}
+}
+
+// With fast-startup, the media recovery point can move between receivers that exist only
+// in the store. The plan stays valid although the old one is no longer listed.
+func TestCheckPointInDeletedReceiver(t *testing.T) {
+	saved := planFor(t, logtest.Journal{From: 6, To: 9, Restart: 8, Media: 3})
+	if len(saved.Tasks[0].Actions) != 0 {
+		t.Fatalf("%+v", saved.Tasks[0].Actions)
+	}
+	for name, test := range map[string]struct {
+		log logtest.Journal
+		ok  bool
+	}{
+		"to one that is gone too": {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 5}, true},
+		"to one on the system":    {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 7}, true},
+		"to a new one":            {logtest.Journal{From: 6, To: 12, Restart: 12, Media: 11}, true},
+		"to one before it":        {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 2}, false},
+		"no receiver in common":   {logtest.Journal{From: 20, To: 29, Restart: 28, Media: 25}, false},
+	} {
+		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, test.log.Inventory())); (err == nil) != test.ok || err != nil && !errors.Is(err, PointRegressed) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// A point in a missing receiver whose name is unknown has a position, but cannot be
+// identified again.
+func TestCheckPointInUnnamedReceiver(t *testing.T) {
+	unnamed := func(l logtest.Journal) recovery.Inventory {
+		inv := l.Inventory()
+		inv.Segments[0].ID.Name, inv.Needs[1].Name = "", ""
+		return inv
+	}
+	l := logtest.Journal{From: 6, To: 9, Restart: 8, Media: 5}
+	saved, err := New(logtest.ObservedAt, "host1", []Task{taskFor(unnamed(l))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, logtest.Journal{From: 6, To: 9, Restart: 8, Media: 7}.Inventory())); err != nil {
+		t.Errorf("forward to a named one: %v", err)
+	}
+	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, unnamed(l))); !errors.Is(err, PointRegressed) {
+		t.Errorf("unnamed in both: %v", err)
+	}
+}
+
+// laterState models the state when a plan is applied. Receivers are numbers, so the model
+// knows their order.
+type laterState struct {
+	log      logtest.Journal
+	changed  map[int]bool // receivers with a new fingerprint
+	lacks    string       // the missing data: "restart", "media" or "orders" (everything)
+	replaced string       // what was replaced: "policy", "plugin" or "journal"
+	after    time.Duration
+}
+
+func drawLog(t *rapid.T, label string) logtest.Journal {
+	to := rapid.IntRange(1, 14).Draw(t, label+" newest")
+	return logtest.Journal{
+		From: rapid.IntRange(1, to).Draw(t, label+" oldest"), To: to,
+		Restart: rapid.IntRange(1, to).Draw(t, label+" restart"), Media: rapid.IntRange(1, to).Draw(t, label+" media"),
+	}
+}
+
+func drawLater(t *rapid.T, before logtest.Journal) laterState {
+	l := laterState{log: before, changed: map[int]bool{}}
+	if rapid.Bool().Draw(t, "anything") {
+		l.log = drawLog(t, "later")
+	} else { // normal operation
+		l.log.To += rapid.IntRange(0, 4).Draw(t, "attached")
+		l.log.Restart = rapid.IntRange(before.Restart, l.log.To).Draw(t, "restart moved")
+		l.log.Media = rapid.IntRange(before.Media, l.log.To).Draw(t, "media moved")
+	}
+	rarely := func(label string, of ...string) string {
+		if rapid.IntRange(0, 9).Draw(t, label+"?") > 0 {
+			return ""
+		}
+		return rapid.SampledFrom(of).Draw(t, label)
+	}
+	l.lacks = rarely("lacks", "restart", "media", "orders")
+	l.replaced = rarely("other", "policy", "plugin", "journal")
+	if rarely("changed", "one") != "" {
+		l.changed[rapid.IntRange(1, l.log.To).Draw(t, "which")] = true
+	}
+	l.after = time.Duration(rapid.IntRange(-2, 28*60).Draw(t, "minutes")) * time.Minute
+	return l
+}
+
+func (l laterState) state(saved Plan) State {
+	inv := l.log.Inventory()
+	for i := range inv.Segments {
+		s := &inv.Segments[i]
+		if l.changed[l.log.Oldest()+i] && s.State != recovery.Absent {
+			s.Fingerprint += " and again"
+		}
+	}
+	inv.Needs = slices.DeleteFunc(inv.Needs, func(n recovery.Need) bool { return n.Kind.String() == l.lacks })
+	p := stateFor(saved, inv)
+	switch l.replaced {
+	case "policy":
+		p.PolicyDigest += "0"
+	case "plugin":
+		p.Plugin.SHA256 += "0"
+	case "journal":
+		p.Inventories[0].Incarnation += "0"
+	}
+	if l.lacks == "orders" {
+		p.Inventories = nil
+	}
+	return p
+}
+
+// reasons returns every reason to reject a plan that was made on before and deletes the
+// given receivers.
+func (l laterState) reasons(before logtest.Journal, deletes []int) []Reason {
+	var list []Reason
+	add := func(reason Reason, holds bool) {
+		if holds {
+			list = append(list, reason)
+		}
+	}
+	exists := func(n int) bool { return l.lacks != "orders" && n >= l.log.From && n <= l.log.To }
+	add(TooOld, l.after > 24*time.Hour || l.after < -time.Minute)
+	add(TargetUnknown, l.lacks == "orders")
+	add(PolicyDiffers, l.replaced == "policy")
+	add(PluginDiffers, l.replaced == "plugin")
+	add(IncarnationChanged, l.replaced == "journal")
+	add(PointRegressed, l.lacks == "restart" || l.lacks == "media" || l.mayHaveRegressed(before, before.Restart, l.log.Restart) || l.mayHaveRegressed(before, before.Media, l.log.Media))
+	add(SegmentMissing, slices.ContainsFunc(deletes, func(n int) bool { return !exists(n) }))
+	add(SegmentChanged, slices.ContainsFunc(deletes, func(n int) bool {
+		// A receiver's fingerprint changes when it is detached.
+		return exists(n) && (l.changed[n] || (n == before.To) != (n == l.log.To))
+	}))
+	return list
+}
+
+// mayHaveRegressed reports whether a recovery point moved back or cannot be compared: its
+// old receiver is no longer listed, its new one was not in the plan, and no receiver of
+// the plan precedes the new one.
+func (l laterState) mayHaveRegressed(before logtest.Journal, saved, fresh int) bool {
+	if fresh < saved {
+		return true
+	}
+	inPlan := func(n int) bool { return n >= min(before.Restart, before.Media) && n <= before.To }
+	inFresh := func(n int) bool { return n >= l.log.Oldest() && n <= l.log.To }
+	told := inFresh(saved) || inPlan(fresh)
+	for n := 1; n < fresh; n++ {
+		told = told || inPlan(n) && inFresh(n)
+	}
+	return !told
+}
+
+// A plan is rejected exactly when the model has a reason, and with one of those reasons.
+func TestCheckAgainstModel(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		before := drawLog(t, "planned")
+		saved := planFor(t, before)
+		var deletes []int
+		for n := before.From; n <= before.To; n++ {
+			if slices.ContainsFunc(saved.Tasks[0].Actions, func(a Action) bool { return a.Segment.Name == logtest.ReceiverName(n) }) {
+				deletes = append(deletes, n)
+			}
+		}
+		now := drawLater(t, before)
+		err := saved.Check(logtest.ObservedAt.Add(now.after), saved.Tasks[0], now.state(saved))
+		want := now.reasons(before, deletes)
+		var rejected *RejectedError
+		switch {
+		case err == nil && len(want) > 0:
+			t.Fatalf("planned on %+v, then %+v: accepted, though %v", before, now, want)
+		case err != nil && (!errors.As(err, &rejected) || !slices.Contains(want, rejected.Reason)):
+			t.Fatalf("planned on %+v, then %+v: %v, want one of %v", before, now, err, want)
+		}
+	})
+}

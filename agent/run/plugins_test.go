@@ -1,0 +1,285 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// barrierStarter completes a start only when n starts are in progress.
+type barrierStarter struct {
+	fakePlugin
+	wait    *sync.WaitGroup
+	fails   map[string]error
+	started *sync.Map // by name
+	running *atomic.Int64
+}
+
+func newBarrierStarter(n int, fails map[string]error) barrierStarter {
+	k := barrierStarter{fakePlugin: newFakeStarter().fakePlugin, wait: new(sync.WaitGroup), fails: fails, started: new(sync.Map), running: new(atomic.Int64)}
+	k.wait.Add(n)
+	return k
+}
+
+func (k barrierStarter) Start(ctx context.Context, name string) (Plugin, error) {
+	k.wait.Done()
+	all := make(chan struct{})
+	go func() { k.wait.Wait(); close(all) }()
+	select {
+	case <-all:
+	case <-time.After(time.Minute):
+		return nil, errors.New("the others were not started meanwhile")
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if _, twice := k.started.LoadOrStore(name, true); twice {
+		return nil, errors.New("it was started twice")
+	}
+	if err := k.fails[name]; err != nil {
+		return nil, err
+	}
+	k.running.Add(1)
+	return countedPlugin{k.fakePlugin, k.running}, nil
+}
+
+// countedPlugin decrements a counter when it is stopped.
+type countedPlugin struct {
+	fakePlugin
+	running *atomic.Int64
+}
+
+func (c countedPlugin) Stop() error { c.running.Add(-1); return nil }
+
+// policyWithPlugins returns a policy with two tasks for each plugin.
+func policyWithPlugins(names ...string) string {
+	var b strings.Builder
+	b.WriteString("policy \"many\" {\n")
+	for _, name := range names {
+		for n := range 2 {
+			fmt.Fprintf(&b, "task %q \"%s-%d\" {\n targets = [\"ibmi/*\"]\n strategy = \"conservative\"\n}\n", name, name, n)
+		}
+	}
+	return b.String() + "}\n"
+}
+
+func TestPluginsStartInParallel(t *testing.T) {
+	k := newBarrierStarter(3, nil)
+	o := transcriptOptions(t, policyWithPlugins("a", "b", "c"), newFakeStarter())
+	o.Plugins = k
+	rec, err := Plan(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(rec.Targets) != 6 || len(rec.Run.Plugins) != 3 || k.running.Load() != 0 {
+		t.Errorf("%d targets, plugins %v, %d left running", len(rec.Targets), rec.Run.Plugins, k.running.Load())
+	}
+}
+
+func TestPluginDied(t *testing.T) {
+	limit := &pluginhost.LimitError{Plugin: "x", What: "bytes"}
+	for _, test := range []struct {
+		err  error
+		want bool
+	}{
+		{nil, false},
+		{&pluginhost.CrashError{Plugin: "x"}, true},
+		{&PluginError{"x", &pluginhost.CrashError{Plugin: "x"}}, true},
+		{fmt.Errorf("plugin x: Plan: %w", pluginhost.ErrStopped), true},
+		{limit, true}, // the host killed it at its memory limit
+		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: limit}, false},
+		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: errors.New("no")}, false},
+		{&pluginhost.DeadlineError{Plugin: "x", Call: "Plan"}, false},
+		{context.Canceled, false},
+	} {
+		if got := pluginDied(test.err); got != test.want {
+			t.Errorf("%v: %v", test.err, got)
+		}
+	}
+}
+
+// resultsByPlugin returns "planned" or the error of each task, by plugin.
+func resultsByPlugin(rec record.Record) map[string][]string {
+	results := make(map[string][]string)
+	for _, t := range rec.Targets {
+		result := "planned"
+		if t.Error != "" {
+			result = t.Failure + ": " + t.Error
+		}
+		results[t.Plugin] = append(results[t.Plugin], result)
+	}
+	return results
+}
+
+// A plugin that cannot be started fails only its own tasks.
+func TestStartFailureAffectsOnlyOwnTasks(t *testing.T) {
+	k := newBarrierStarter(4, map[string]error{"b": errors.New("it printed \"loading\""), "d": errors.New("it is not locked")})
+	o := transcriptOptions(t, policyWithPlugins("a", "b", "c", "d"), newFakeStarter())
+	o.Plugins = k
+	rec, err := Plan(t.Context(), o)
+	if err != nil || k.running.Load() != 0 || len(rec.Run.Plugins) != 2 || rec.Run.Outcome != Failed {
+		t.Fatalf("error %v, %d left running, plugins %v, outcome %s", err, k.running.Load(), rec.Run.Plugins, rec.Run.Outcome)
+	}
+	results := resultsByPlugin(rec)
+	for name, want := range map[string]string{
+		"a": "planned", "b": `plugin: plugin b: it printed "loading"`, "c": "planned", "d": "plugin: plugin d: it is not locked",
+	} {
+		if got := results[name]; len(got) != 2 || got[0] != want || got[1] != want {
+			t.Errorf("plugin %s: %q, want twice %q", name, got, want)
+		}
+	}
+}
+
+// If no plugin can be started, the error lists them all and no target is queried.
+func TestNoPluginCanBeStarted(t *testing.T) {
+	k := newBarrierStarter(2, map[string]error{"b": errors.New("no such file"), "d": errors.New("it is not locked")})
+	o := transcriptOptions(t, policyWithPlugins("b", "d"), newFakeStarter())
+	o.Plugins = k
+	rec, err := Plan(t.Context(), o)
+	if !errors.As(err, new(*PluginError)) || err.Error() != "plugin b: no such file\nplugin d: it is not locked" {
+		t.Errorf("error %v", err)
+	}
+	if len(rec.Targets) != 4 || k.queries.Load() != 0 {
+		t.Errorf("%d targets, %d queries", len(rec.Targets), k.queries.Load())
+	}
+}
+
+// failingPlugin fails Check or Plan with the errors of the given functions.
+type failingPlugin struct {
+	fakePlugin
+	check, plan func() error
+}
+
+func (f failingPlugin) Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error) {
+	if f.check != nil {
+		return nil, f.check()
+	}
+	return f.fakePlugin.Check(ctx, request)
+}
+
+func (f failingPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	if f.plan != nil {
+		return plugins.Plan{}, f.plan()
+	}
+	return f.fakePlugin.Plan(ctx, request, asker, progress)
+}
+
+// namedStarter returns the given plugins by name, and a fakePlugin for other names.
+type namedStarter struct {
+	fakeStarter
+	plugins map[string]Plugin
+}
+
+func (n namedStarter) Start(ctx context.Context, name string) (Plugin, error) {
+	if p, ok := n.plugins[name]; ok {
+		return p, nil
+	}
+	return n.fakeStarter.Start(ctx, name)
+}
+
+func TestCheckFailureAffectsOnlyOwnTasks(t *testing.T) {
+	for name, failure := range map[string]error{
+		"error": &pluginhost.PluginError{Plugin: "b", Call: "Check", Err: errors.New("no")},
+		"died":  &pluginhost.CrashError{Plugin: "b", Call: "Check", Exit: "exit status 2"},
+		"hangs": &pluginhost.DeadlineError{Plugin: "b", Call: "Check", After: time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := newFakeStarter()
+			o := transcriptOptions(t, policyWithPlugins("a", "b"), k)
+			o.Plugins = namedStarter{k, map[string]Plugin{"b": failingPlugin{fakePlugin: k.fakePlugin, check: func() error { return failure }}}}
+			rec, err := Plan(t.Context(), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			results := resultsByPlugin(rec)
+			if want := fmt.Sprintf("plugin: plugin b: %v", failure); results["a"][1] != "planned" || results["b"][0] != want || results["b"][1] != want {
+				t.Errorf("%q, want %q", results, want)
+			}
+		})
+	}
+}
+
+// After two timeouts a plugin's other tasks are skipped. Other plugins are not affected.
+func TestPluginSkippedAfterTimeouts(t *testing.T) {
+	for _, call := range []string{"Check", "Plan"} {
+		t.Run(call, func(t *testing.T) {
+			var calls atomic.Int64
+			hang := func() error {
+				calls.Add(1)
+				return &pluginhost.DeadlineError{Plugin: "b", Call: call, After: time.Minute}
+			}
+			k := newFakeStarter()
+			slow := failingPlugin{fakePlugin: k.fakePlugin, plan: hang}
+			if call == "Check" {
+				slow.check = hang
+			}
+			text := policyWithPlugins("a", "b") + strings.Replace(policyWithPlugins("b"), `"many"`, `"more"`, 1)
+			o := transcriptOptions(t, text, k)
+			o.Plugins = namedStarter{k, map[string]Plugin{"b": slow}}
+			rec, err := Plan(t.Context(), o)
+			if err != nil || calls.Load() != 2 {
+				t.Fatalf("error %v, %d calls, want 2", err, calls.Load())
+			}
+			results := resultsByPlugin(rec)
+			if len(results["a"]) != 2 || results["a"][1] != "planned" || len(results["b"]) != 4 {
+				t.Fatalf("%q", results)
+			}
+			for i, got := range results["b"] {
+				want := "plugin: plugin b: plugin b: " + call + " did not end within 1m0s"
+				if i > 1 {
+					want = "plugin: plugin b: skipped on this target after 2 timeouts in this run"
+				}
+				if got != want {
+					t.Errorf("task %d: %s, want %s", i, got, want)
+				}
+			}
+		})
+	}
+}
+
+// journalOnlyStarter fails to start any plugin but journal.
+type journalOnlyStarter struct{ inProcessStarter }
+
+func (l journalOnlyStarter) Start(ctx context.Context, name string) (Plugin, error) {
+	if name != "journal" {
+		return nil, errors.New("it is not locked")
+	}
+	return l.inProcessStarter.Start(ctx, name)
+}
+
+// An apply runs the plugins that start. The other tasks are recorded with their error,
+// and their scheduled run can be retried.
+func TestApplyWithUnstartablePlugin(t *testing.T) {
+	s := newReadySite(t)
+	s.policyText += strings.ReplaceAll(policyWithPlugins("third-party"), `policy "many"`, `policy "others"`)
+	order := s.options(connect.Apply, "unsaved")
+	order.Policies = append(order.Policies, s.options(connect.Apply, "others").Policies...)
+	order.Plugins, order.Key = journalOnlyStarter{}, "2026-06-02T02:00:00+02:00"
+	rec, err := Run(t.Context(), order)
+	s.must(err)
+	results := resultsByPlugin(rec)
+	if !strings.Contains(outcomes(rec.Targets[0]), " done\n") || results["journal"][0] != "planned" {
+		t.Errorf("the journal plugin: %q\n%s", results, outcomes(rec.Targets[0]))
+	}
+	recorded, err := s.ledger.Run(t.Context(), rec.Run.ID)
+	s.must(err)
+	if got := resultsByPlugin(recorded)["third-party"]; len(got) != 2 || got[1] != "plugin: plugin third-party: it is not locked" {
+		t.Errorf("in the ledger: %q", got)
+	}
+	order.ID, order.Plugins = order.ID+"-again", inProcessStarter{}
+	rec, err = Run(t.Context(), order)
+	s.must(err)
+	if len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].Fired || len(rec.Targets) != 2 {
+		t.Errorf("once more: skipped %+v, %q", rec.Run.Skipped, resultsByPlugin(rec))
+	}
+}

@@ -1,0 +1,261 @@
+// Package prune deletes from the stores the copies that no recovery requires.
+package prune
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Task is the task name and the mode of a prune in the ledger.
+const Task = "prune"
+
+// Options configures a prune. With a gate in plan mode it is a dry run, which needs no
+// ledger.
+type Options struct {
+	operation.Env
+	Target mq.Target
+	// Store limits the prune to one store. If it is empty, all stores are pruned.
+	Store string
+}
+
+// ErrUnbounded means that no copy can be pruned because the required ranges are unknown.
+var ErrUnbounded = errors.New("cannot prune: the log ranges required for recovery are unknown")
+
+// Run deletes from the stores, oldest first, the copies that precede every required
+// range: restart and media recovery, noted data backups, a backup queue manager's replay
+// position, and holds. It returns the decision for each copy.
+//
+// The error wraps [ErrUnbounded], [*ledger.Held] or [operation.ErrNoLedger], or comes from
+// the connection, a store, the ledger or the context.
+func Run(ctx context.Context, o Options) ([]store.Fate, error) {
+	if drivers.For(o.Target).Info().Migrates {
+		return nil, fmt.Errorf("pruning the copies of %s: %w", o.Target, connect.ErrNoStores)
+	}
+	p := &pruner{o}
+	if o.Gate.Mode() != connect.Apply {
+		ranges, end, err := p.requiredRanges(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return p.decide(ctx, end, ranges)
+	}
+	if o.Ledger == nil {
+		return nil, operation.ErrNoLedger
+	}
+	lease, err := p.AcquireLease(ctx, ledger.Firing{Target: o.Target.Name, Task: operation.ApplyTask, Policy: Task})
+	if err != nil {
+		return nil, fmt.Errorf("pruning the copies of %s: %w", o.Target, err)
+	}
+	leaseCtx, stop := lease.Context(ctx)
+	defer stop()
+	list, err := p.prune(leaseCtx)
+	outcome := operation.Applied
+	if err != nil {
+		outcome = operation.Failed
+	}
+	p.ReleaseLease(ctx, lease, outcome)
+	return list, err
+}
+
+// pruner holds the state of one prune.
+type pruner struct {
+	Options
+}
+
+// requiredRanges observes the target and returns its required ranges and a function that
+// locates copies in its log. It fails if the ledger does not know the runs that made the
+// copies, because that ledger may lack their holds and notes.
+func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.Need, store.End, error) {
+	problems, err := new(operation.LedgerCheck).Findings(ctx, p.Env, p.Target)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(problems) > 0 {
+		return nil, nil, fmt.Errorf("%w: %s", ErrUnbounded, problems[0].Text)
+	}
+	var snap snapshot.Snapshot
+	var observeErr error
+	err = p.Observe(ctx, p.Target, func(cache *querycache.Cache) {
+		snap, observeErr = snapshot.Take(ctx, cache.View(), p.Target, platform.Retention{})
+	})
+	if err := errors.Join(err, observeErr); err != nil {
+		return nil, nil, err
+	}
+	if why := snap.IncompleteReason(); why != "" {
+		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrUnbounded, why)
+	}
+	inv := snap.Inventories[0]
+	if why := checkRecoveryPoints(inv); why != "" {
+		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrUnbounded, why)
+	}
+	return inv.Needs, copyLocator(inv), nil
+}
+
+// checkRecoveryPoints returns why the recovery points are not reliable enough to prune,
+// or "". Points from the error log count only if a policy trusts it, and a prune has no
+// policy.
+func checkRecoveryPoints(inv recovery.Inventory) string {
+	known := make(map[recovery.NeedKind]bool)
+	for _, n := range inv.Needs {
+		if n.Logged {
+			return fmt.Sprintf("the %s point, %s, is known only from the error log (%s)", n.Kind, n.Name, n.Source)
+		}
+		known[n.Kind] = true
+	}
+	if !known[recovery.Published] && (!known[recovery.Restart] || !known[recovery.Media]) {
+		return "the restart or media recovery point is unknown"
+	}
+	return ""
+}
+
+// decide returns the decision for each copy without deleting any.
+func (p *pruner) decide(ctx context.Context, end store.End, ranges []recovery.Need) ([]store.Fate, error) {
+	var all []store.Fate
+	for _, d := range p.prunableStores() {
+		var entries []store.Entry
+		for entry, err := range d.Entries(ctx, p.Target.Name) {
+			if err != nil {
+				return all, err
+			}
+			entries = append(entries, entry)
+		}
+		all = append(all, store.Prunable(entries, end, ranges...)...)
+	}
+	return all, nil
+}
+
+// prunableStores returns the selected stores that support pruning.
+func (p *pruner) prunableStores() []store.Pruner {
+	var list []store.Pruner
+	for _, name := range slices.Sorted(maps.Keys(p.Backends)) {
+		if d, ok := p.Backends[name].Pruner(); ok && (p.Store == "" || p.Store == name) {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+// prune deletes the copies that are not required. It records its intent in the ledger
+// before and the results afterwards.
+func (p *pruner) prune(ctx context.Context) ([]store.Fate, error) {
+	ranges, end, err := p.requiredRanges(ctx)
+	if err != nil {
+		return nil, err
+	}
+	planned, err := p.decide(ctx, end, ranges)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(planned, func(f store.Fate) bool { return f.Goes }) {
+		return planned, nil
+	}
+	rec := p.newRecord(planned)
+	if err := p.Ledger.Begin(ctx, rec); err != nil {
+		return nil, err
+	}
+	var all []store.Fate
+	for _, d := range p.prunableStores() {
+		decisions, pruneErr := d.Prune(ctx, p.Target.Name, end, ranges...)
+		all = append(all, decisions...)
+		if pruneErr != nil {
+			err = errors.Join(err, pruneErr)
+		}
+	}
+	p.finishRecord(&rec, all, err)
+	return all, errors.Join(err, p.Ledger.Finish(context.WithoutCancel(ctx), rec))
+}
+
+// newRecord returns the record of the planned deletions.
+func (p *pruner) newRecord(decisions []store.Fate) record.Record {
+	rec := p.NewRecord(p.Target, Task)
+	t := &rec.Targets[0]
+	for _, f := range decisions {
+		if f.Goes {
+			t.Actions = append(t.Actions, record.Action{
+				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(f.Entry.Copy),
+				QueueManager: p.Target.Name, After: []string{}, Reason: f.Why, Outcome: string(plugins.Planned),
+			})
+		}
+	}
+	return rec
+}
+
+// copyName describes a copy by its segment, store and checksum.
+func copyName(c recovery.Copy) string {
+	return fmt.Sprintf("%s in store %s, SHA-256 %s", c.Segment, c.Store, c.SHA256)
+}
+
+func (p *pruner) finishRecord(rec *record.Record, decisions []store.Fate, err error) {
+	deleted := make(map[string]bool)
+	for _, f := range decisions {
+		deleted[copyName(f.Entry.Copy)] = f.Gone
+	}
+	actions := rec.Targets[0].Actions
+	for i := range actions {
+		actions[i].Outcome, actions[i].Evidence = string(plugins.Done), "deleted from the store"
+		if !deleted[actions[i].Object] {
+			actions[i].Outcome, actions[i].Evidence = string(plugins.Skipped), "not deleted"
+		}
+	}
+	rec.Run.Outcome = operation.Applied
+	if err != nil {
+		rec.Run.Outcome, rec.Targets[0].Error = operation.Failed, err.Error()
+	}
+	rec.Run.Finished = p.Now().Format(time.RFC3339)
+}
+
+// copyLocator returns a function that finds where a copy ends in the log. Copies in the
+// inventory have their segment's position, and other extents of the same log are located
+// by number. An extent that may belong to another log has no position.
+func copyLocator(inv recovery.Inventory) store.End {
+	segments := make(map[recovery.SegmentID]recovery.Segment, len(inv.Segments))
+	var current *recovery.Segment
+	for i, s := range inv.Segments {
+		segments[s.ID] = s
+		if s.State == recovery.Current {
+			current = &inv.Segments[i]
+		}
+	}
+	inInventory := make(map[observe.CopyKey]bool, len(inv.Copies))
+	for _, c := range inv.Copies {
+		inInventory[observe.KeyOf(c)] = true
+	}
+	return func(c recovery.Copy) (recovery.Position, bool) {
+		_, number, err := mq.ParseExtent(c.Segment.Name)
+		isExtent := err == nil
+		if same, known := multi.SameLog(c.Incarnation, inv.Incarnation); isExtent && (!same || !known) {
+			return 0, false // extent names repeat in every log
+		}
+		if s, ok := segments[c.Segment]; ok && inInventory[observe.KeyOf(c)] {
+			return s.To, true
+		}
+		if current == nil || !isExtent {
+			return 0, false
+		}
+		_, from, err := mq.ParseExtent(current.ID.Name)
+		if err != nil {
+			return 0, false
+		}
+		at := int64(current.From) + int64(mq.ExtentDistance(from, number))
+		return recovery.Position(max(at, 1)), at > 0
+	}
+}

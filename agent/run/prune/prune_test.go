@@ -1,0 +1,60 @@
+package prune
+
+import (
+	"testing"
+
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Extent copies are located by number, also across the wrap, but only if they certainly
+// belong to the log. Only the fields that both incarnations have are compared. Receiver
+// copies are located by their place in the chain.
+func TestCopyLocator(t *testing.T) {
+	const log = "log=/var/mqm/log/QM1/"
+	const earlier, now = "qmid=QM1_A; " + log, "qmid=QM1_A; " + log + "; begun=2026-05-01 08.00.00"
+	segment := func(name string, at recovery.Position, state recovery.State) recovery.Segment {
+		return recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: name}, From: at, To: at, State: state}
+	}
+	copyOf := func(name, incarnation string) recovery.Copy {
+		return recovery.Copy{Segment: recovery.SegmentID{QueueManager: "QM1", Name: name}, Store: "vault", Verified: true, Incarnation: incarnation}
+	}
+	inv := recovery.Inventory{QueueManager: "QM1", Incarnation: now, Segments: []recovery.Segment{
+		segment("S9999999.LOG", 1000, recovery.Absent), segment("S0000000.LOG", 1001, recovery.Online), segment("S0000001.LOG", 1002, recovery.Current),
+	}}
+	for _, inInventory := range []bool{true, false} {
+		for name, test := range map[string]struct {
+			incarnation string
+			at          recovery.Position
+		}{
+			"the same":                 {now, 1000},
+			"before an upgrade":        {earlier, 1000},
+			"before a restart":         {earlier + "; begun=2026-04-27 05.00.00", 1000},
+			"before the log was moved": {"qmid=QM1_A; log=/old/QM1", 1000},
+			"another queue manager":    {"qmid=QM1_B; " + log, 0},
+			"directory only":           {log, 0},
+			"empty incarnation":        {"", 0},
+			"another QMID only":        {"qmid=QM1_B", 0},
+		} {
+			c := copyOf("S9999999.LOG", test.incarnation)
+			inv.Copies = nil
+			if inInventory {
+				inv.Copies = []recovery.Copy{c}
+			}
+			if at, known := copyLocator(inv)(c); at != test.at || known != (test.at > 0) {
+				t.Errorf("%s, in inventory %t: %d, %t; want %d", name, inInventory, at, known, test.at)
+			}
+		}
+	}
+	if at, known := copyLocator(inv)(copyOf("S9999990.LOG", earlier)); at != 991 || !known {
+		t.Errorf("before the oldest segment: %d, %t", at, known)
+	}
+	journal := recovery.Inventory{QueueManager: "ORDERS", Incarnation: "QMORDERS/AMQAJRN", Segments: []recovery.Segment{segment("AMQA000003", 3, recovery.Online)}}
+	receiver := copyOf("AMQA000003", "")
+	if _, known := copyLocator(journal)(receiver); known {
+		t.Error("a receiver outside the chain has a position")
+	}
+	journal.Copies = []recovery.Copy{receiver}
+	if at, known := copyLocator(journal)(receiver); at != 3 || !known {
+		t.Errorf("a receiver: %d, %t", at, known)
+	}
+}

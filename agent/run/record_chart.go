@@ -1,0 +1,138 @@
+package run
+
+import (
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// maxChartSegments limits the segments in a chart. Beyond it, the middle of long runs
+// with the same verdict is omitted.
+const maxChartSegments = 60
+
+// timelineChart charts one queue manager's log: its segments in order, its recovery
+// points, and the cut before which everything is deleted.
+func timelineChart(manager recovery.ManagerDecision) (record.Picture, bool) {
+	segments := manager.Inventory.Segments
+	if len(segments) == 0 {
+		return record.Picture{}, false
+	}
+	shown := visibleSegments(manager)
+	chart := record.Picture{Kind: "timeline", Title: chartTitle(manager.Inventory), Points: []record.Dot{}, Marks: []record.Mark{}}
+	dotIndex := make(map[int]int, len(segments)) // by segment index
+	for i, s := range segments {
+		if !shown[i] {
+			chart.Hidden++
+			continue
+		}
+		dotIndex[i] = len(chart.Points)
+		chart.Points = append(chart.Points, record.Dot{Name: s.ID.Name, At: s.Opened, Verdict: manager.Verdicts[i].Kind.String(), State: s.State.String()})
+	}
+	for _, need := range manager.Inventory.Needs {
+		if i := segmentAt(segments, need.From); i >= 0 {
+			chart.Marks = append(chart.Marks, record.Mark{Kind: need.Kind.String(), Point: dotIndex[i], At: need.Entry})
+		}
+	}
+	if manager.Cut > 0 && manager.Cut < len(segments) {
+		chart.Cut = dotIndex[manager.Cut]
+	}
+	return chart, true
+}
+
+// chartTitle names a log. The incarnation of a log of extents is too long to show, so
+// only its directory is used.
+func chartTitle(inv recovery.Inventory) string {
+	dir, hasExtents := multi.LogOf(inv.Incarnation)
+	switch {
+	case !hasExtents:
+		return inv.Incarnation
+	case dir == "":
+		return inv.QueueManager
+	default:
+		return inv.QueueManager + ", log in " + dir
+	}
+}
+
+func segmentAt(segments []recovery.Segment, p recovery.Position) int {
+	for i := len(segments) - 1; i >= 0; i-- {
+		if segments[i].From <= p {
+			return i
+		}
+	}
+	return -1
+}
+
+// visibleSegments selects the segments to show: both ends, those around the cut, those
+// with a recovery point, those where the verdict changes, and then as many as fit, newest
+// first.
+func visibleSegments(manager recovery.ManagerDecision) []bool {
+	segments := manager.Inventory.Segments
+	shown := make([]bool, len(segments))
+	remaining := maxChartSegments
+	show := func(i int) {
+		if i >= 0 && i < len(shown) && !shown[i] {
+			shown[i] = true
+			remaining--
+		}
+	}
+	show(0)
+	show(len(segments) - 1)
+	show(manager.Cut)
+	show(manager.Cut - 1)
+	for _, need := range manager.Inventory.Needs {
+		show(segmentAt(segments, need.From))
+	}
+	for i := 1; i < len(segments) && remaining > 0; i++ {
+		if manager.Verdicts[i].Kind != manager.Verdicts[i-1].Kind {
+			show(i - 1)
+			show(i)
+		}
+	}
+	for i := len(segments) - 1; i >= 0 && remaining > 0; i-- {
+		show(i)
+	}
+	return shown
+}
+
+// chartRecord converts a plugin's chart to its recorded form.
+func chartRecord(p plugins.Picture) record.Picture {
+	chart := record.Picture{
+		Kind: string(p.Kind), Title: p.Title, Points: []record.Dot{}, Marks: []record.Mark{},
+		Cut: p.Cut, Hidden: p.Hidden, Unit: p.Unit, From: formatTime(p.From), To: formatTime(p.To),
+	}
+	for _, point := range p.Points {
+		chart.Points = append(chart.Points, record.Dot(point))
+	}
+	for _, point := range p.Marks {
+		chart.Marks = append(chart.Marks, record.Mark(point))
+	}
+	for _, v := range p.Values {
+		value := record.Value{At: formatTime(v.At), Value: v.Value}
+		if v.Forecast {
+			value.Low, value.High = &v.Low, &v.High
+		}
+		chart.Values = append(chart.Values, value)
+	}
+	for _, limit := range p.Limits {
+		chart.Limits = append(chart.Limits, record.Limit(limit))
+	}
+	for _, r := range p.Rows {
+		row := record.Row{Kind: r.Kind, Name: r.Name, Text: r.Text, Spans: []record.Span{}}
+		for _, s := range r.Spans {
+			row.Spans = append(row.Spans, record.Span{From: formatTime(s.From), To: formatTime(s.To), State: string(s.State), Text: s.Text})
+		}
+		chart.Rows = append(chart.Rows, row)
+	}
+	return chart
+}
+
+// formatTime returns t in RFC 3339 format, or "" if t is zero.
+func formatTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.Format(time.RFC3339)
+}

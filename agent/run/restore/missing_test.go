@@ -1,0 +1,45 @@
+package restore
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Consecutive missing extents are reported as a range, also across the wrap. Receivers
+// are reported individually.
+func TestMissingRanges(t *testing.T) {
+	absent := func(name string, from, to int) recovery.Segment {
+		return recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: name}, From: recovery.Position(from), To: recovery.Position(to), State: recovery.Absent}
+	}
+	for name, test := range map[string]struct {
+		newestFirst []recovery.Segment
+		want        string
+	}{
+		"eleven":         {[]recovery.Segment{absent("S0000110.LOG", 11, 11), absent("S0000100.LOG", 1, 10)}, "S0000100.LOG .. S0000110.LOG: 11"},
+		"two":            {[]recovery.Segment{absent("S0000101.LOG", 2, 2), absent("S0000100.LOG", 1, 1)}, "S0000100.LOG .. S0000101.LOG: 2"},
+		"one":            {[]recovery.Segment{absent("S0000100.LOG", 1, 1)}, "S0000100.LOG: required,"},
+		"the wrap":       {[]recovery.Segment{absent("S0000001.LOG", 4, 4), absent("S9999998.LOG", 1, 3)}, "S9999998.LOG .. S0000001.LOG: 4"},
+		"a copy between": {[]recovery.Segment{absent("S0000104.LOG", 5, 5), absent("S0000102.LOG", 3, 3), absent("S0000100.LOG", 1, 2)}, "S0000104.LOG: required,; S0000100.LOG .. S0000102.LOG: 3"},
+		"receivers":      {[]recovery.Segment{absent("AMQA000005", 50, 60), absent("AMQA000002", 20, 30)}, "AMQA000005: required,; AMQA000002: required,"},
+		"none":           {nil, ""},
+	} {
+		var list []missingRange
+		for _, s := range test.newestFirst {
+			list = appendMissing(list, s)
+		}
+		var got []string
+		for _, m := range list {
+			result := m.result()
+			if result.State != plugins.Failed {
+				t.Errorf("%s: %s", name, result.State)
+			}
+			got = append(got, result.Name()+": "+strings.Fields(result.Evidence)[0])
+		}
+		if text := strings.Join(got, "; "); text != test.want {
+			t.Errorf("%s: %s, want %s", name, text, test.want)
+		}
+	}
+}

@@ -1,0 +1,105 @@
+package restore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// ErrPointsUnknown reports that a restore cannot select the needed segments.
+var ErrPointsUnknown = errors.New("the recovery points are not available from the queue manager, the ledger or the stores; " +
+	"find them in the queue manager's messages and name the segments to restore as FIRST..LAST")
+
+// observe reads the target for a restore. A stopped queue manager may not report
+// its recovery points. If the ledger does not have them either, those in the
+// newest manifest are used: points only move forward, so they cover all that a
+// recovery reads.
+func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err error) {
+	connectErr := r.Observe(ctx, r.Target, func(cache *querycache.Cache) {
+		snap, err = snapshot.Take(ctx, restoreQuerier{Asker: cache.View()}, r.Target, platform.Retention{})
+		if err == nil && !r.hasRecoveryPoints(snap) {
+			snap, err = snapshot.Take(ctx, restoreQuerier{cache.View(), r.manifestHistory(ctx)}, r.Target, platform.Retention{})
+		}
+	})
+	return snap, errors.Join(connectErr, err)
+}
+
+// hasRecoveryPoints reports whether it is known where the requested recoveries start.
+func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
+	known := make(map[recovery.NeedKind]bool)
+	for _, n := range snap.Inventories[0].Needs {
+		known[n.Kind] = true
+	}
+	return known[recovery.Published] || known[r.For] || known[recovery.Restart] && known[recovery.Media]
+}
+
+// manifestHistory returns the recovery points in the target's newest manifest as
+// a HISTORY response (docs/transcript.md).
+func (r *restorer) manifestHistory(ctx context.Context) []byte {
+	var newest store.Manifest
+	for _, s := range r.Backends {
+		catalogue, ok := s.(store.Catalogue)
+		if !ok {
+			continue
+		}
+		for e, err := range catalogue.Entries(ctx, r.Target.Name) {
+			if err == nil && e.Manifest.Made.After(newest.Made) {
+				newest = e.Manifest
+			}
+		}
+	}
+	history := []byte("AT,KIND,SEGMENT\n")
+	for _, m := range newest.Marks {
+		history = fmt.Appendf(history, "%s,%s,%s\n", newest.Made.Format(time.RFC3339Nano), m.Kind, m.Segment)
+	}
+	return history
+}
+
+// restoreQuerier returns the readable manifests even if others are damaged: a
+// plan must not rely on such a store, but a restore uses what is left.
+type restoreQuerier struct {
+	mq.Asker
+	history []byte // used if the ledger's history is empty or unreadable
+}
+
+func (r restoreQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	response, err := r.Asker.Ask(ctx, q)
+	switch {
+	case q.Language == mq.Store && errors.As(err, new(*mq.Failed)):
+		return response, nil
+	case q.Language == mq.History && (err != nil || bytes.Count(response.Body, []byte("\n")) <= 1):
+		return mq.Answer{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
+	}
+	return response, err
+}
+
+// missingStore returns an error if a store that may have the target's copies is
+// missing.
+func (r *restorer) missingStore(ctx context.Context) error {
+	for _, name := range slices.Sorted(maps.Keys(r.Backends)) {
+		catalogue, ok := r.Backends[name].(store.Catalogue)
+		if !ok || r.Store != "" && r.Store != name {
+			continue
+		}
+		err := operation.CheckStore(ctx, r.Ledger, r.Backends, name, r.Target.Name)
+		if r.Ledger == nil {
+			err = catalogue.CheckExists("")
+		}
+		if errors.Is(err, store.ErrMissing) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Task is the task name and the mode of a restore in the ledger.
+const Task = "restore"
+
+// copyObject is the kind of the objects in a restore's record: the candidate copies, each
+// with its store.
+const copyObject = "copy"
+
+// newRecord returns the record of the planned restore.
+func (r *restorer) newRecord(wanted []storedSegment, list []Result) record.Record {
+	rec := r.NewRecord(r.Target, Task)
+	t := &rec.Targets[0]
+	for _, seg := range wanted {
+		for _, c := range seg.copies {
+			t.Objects = append(t.Objects, record.Object{
+				Kind: copyObject, Name: seg.id().String(), Owner: c.Store, Verdict: "restore", Reason: "requested by " + r.Owner(),
+				Facts: map[string]string{"opened": c.Opened, "closed": c.Closed, "sha256": c.SHA256},
+			})
+		}
+	}
+	for i, result := range list {
+		step := record.Action{
+			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
+			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: string(result.State), Evidence: result.Evidence,
+		}
+		if n := len(result.Statements); n > 1 && drivers.For(r.Target).Info().SaveFiles { // create the save file, restore, delete the save file
+			step.Language, step.Prepare, step.Command = "CL", result.Statements[:1], result.Statements[1]
+		}
+		t.Actions = append(t.Actions, step)
+	}
+	return rec
+}
+
+func finishRecord(rec *record.Record, list []Result, now time.Time) {
+	for i, result := range list {
+		step := &rec.Targets[0].Actions[i]
+		step.Outcome, step.Evidence = string(result.State), result.Evidence
+	}
+	rec.Run.Outcome = restoreOutcome(list)
+	rec.Run.Finished = now.Format(time.RFC3339)
+}
+
+// restoreOutcome returns the overall outcome. A segment that was already on the system
+// counts as restored.
+func restoreOutcome(list []Result) string {
+	done, failed := 0, 0
+	for _, result := range list {
+		switch result.State {
+		case plugins.Done:
+			done++
+		case plugins.Failed:
+			failed++
+		}
+	}
+	switch {
+	case failed == 0:
+		return operation.Applied
+	case done > 0:
+		return operation.Partial
+	}
+	return operation.Failed
+}
+
+// cleanUpInterrupted closes the records of restores that crashed and deletes their
+// temporary files, which would block this one. None of them can still be running, because
+// this restore holds their lease.
+func (r *restorer) cleanUpInterrupted(ctx context.Context, writer connect.Writer) error {
+	runs, err := r.Ledger.Runs(ctx, ledger.Filter{Target: r.Target.Name, Task: Task, Outcome: ledger.Unfinished})
+	if err != nil {
+		return err
+	}
+	for _, run := range runs {
+		rec, err := r.Ledger.Run(ctx, run.ID)
+		if err != nil {
+			return err
+		}
+		if err := r.cleanUpRun(ctx, writer, rec); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cleanUpRun deletes the temporary files of one restore and closes its record. Only the
+// files that mqhk names after the segments are deleted.
+func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec record.Record) error {
+	for i := range rec.Targets {
+		t := &rec.Targets[i]
+		for _, o := range t.Objects {
+			library, name, qualified := strings.Cut(o.Name, "/")
+			if !qualified {
+				library, name = "", o.Name
+			}
+			settings, configured := r.Stores[o.Owner]
+			if o.Kind != copyObject || !configured {
+				continue
+			}
+			id := recovery.SegmentID{QueueManager: t.Name, Library: library, Name: name}
+			if err := writer.Discard(ctx, id, settings); err != nil {
+				r.Log.Warn("cannot delete a temporary file of an interrupted restore", "run", rec.Run.ID, "segment", o.Name, "err", err)
+			}
+		}
+		for k := range t.Actions {
+			if a := &t.Actions[k]; a.Outcome == string(plugins.Planned) {
+				a.Outcome, a.Evidence = string(plugins.Unknown), "the restore was interrupted; check the list of segments to see whether it exists"
+			}
+		}
+	}
+	rec.Run.Outcome, rec.Run.Finished = operation.Interrupted, r.Now().Format(time.RFC3339)
+	return r.Ledger.Finish(context.WithoutCancel(ctx), rec)
+}

@@ -1,0 +1,404 @@
+// Package restore copies archived segments from the stores back to a target.
+//
+// A restore is an emergency command, so it needs only a store and the target. It is
+// recorded, and the restored segments are held, if the ledger works.
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// DefaultHoldDuration is the longest that restored segments are held by default, by the
+// target's clock.
+const DefaultHoldDuration = 7 * 24 * time.Hour
+
+// Options configures a restore. With a gate in plan mode it is a dry run. The ledger may
+// be nil, read-only or damaged.
+type Options struct {
+	operation.Env
+	Target mq.Target
+	// Segments are given as NAME, LIBRARY/NAME, or a range FIRST..LAST in the order in
+	// which they were written.
+	Segments []string
+	// Needed adds all segments that a recovery requires and that are not on the system.
+	Needed bool
+	// For limits Needed to recovery.Restart or recovery.Media. The zero value means every
+	// kind of recovery.
+	For recovery.NeedKind
+	// Store limits the restore to one store. If it is empty, all stores are used.
+	Store string
+	// Until is when the hold on the restored segments expires, unless a successful start
+	// lifts it earlier. The default is DefaultHoldDuration from now, by the target's
+	// clock.
+	Until time.Time
+}
+
+// Result is the outcome of restoring one segment.
+type Result struct {
+	Segment    recovery.SegmentID
+	Last       recovery.SegmentID // set if the result covers a range of missing segments
+	Copy       recovery.Copy      // the source
+	Statements []string           // the commands; the save file is filled after the first
+	Path       string             // the file that mqhk writes, if any
+	// State is Planned in a dry run, and otherwise Done, Failed or Skipped. A segment is
+	// skipped if it is already on the system or a newer one failed.
+	State    plugins.State
+	Evidence string
+}
+
+// Run restores segments from the stores, newest first, and places a hold on them. Each
+// copy is verified as it is read. Only an operator starts a restore; it never runs
+// automatically.
+//
+// The results are valid even if there is an error. The error wraps [ErrNoCopy],
+// [ErrNoRange], [ErrAmbiguous], [ErrPointsUnknown], [ErrOtherLog], [store.ErrMissing],
+// [connect.ErrNotHere] or [*ledger.Held], or comes from the connection or the context.
+// Other ledger errors are logged and never stop a restore.
+func Run(ctx context.Context, o Options) ([]Result, error) {
+	if drivers.For(o.Target).Info().Migrates {
+		return nil, fmt.Errorf("restoring on %s: %w", o.Target, connect.ErrNoStores)
+	}
+	r := &restorer{Options: o}
+	if o.Gate.Mode() != connect.Apply {
+		return r.dryRun(ctx)
+	}
+	var lease *operation.Lease // keeps applies off the target
+	var held *ledger.Held
+	r.tryLedger(func() (err error) {
+		lease, err = r.AcquireLease(ctx, ledger.Firing{Target: o.Target.Name, Task: operation.ApplyTask, Policy: Task})
+		if errors.As(err, &held) {
+			return nil
+		}
+		return err
+	})
+	if held != nil {
+		return nil, fmt.Errorf("restoring on %s: %w", o.Target, held)
+	}
+	list, err := r.restoreAll(ctx)
+	outcome := restoreOutcome(list)
+	if err != nil {
+		outcome = operation.Failed
+	}
+	if lease != nil {
+		r.ReleaseLease(ctx, lease, outcome)
+	}
+	return list, err
+}
+
+// tryLedger runs a ledger update and warns about the first one that fails. Later
+// updates are still tried, so that a temporary error does not prevent the hold.
+func (r *restorer) tryLedger(update func() error) {
+	err := errors.New("the ledger is not available")
+	if r.Ledger != nil {
+		err = update()
+	}
+	if err != nil && !r.unrecorded {
+		r.unrecorded = true
+		r.Log.Warn("this restore is not recorded and its segments may not be held; once the ledger works again, run mqhk hold before the next apply",
+			"target", r.Target.Name, "err", err)
+	}
+}
+
+// restorer holds the state of one restore.
+type restorer struct {
+	Options
+
+	holdID int64 // the hold that this restore placed, or 0
+
+	unrecorded bool // a ledger update failed
+}
+
+// dryRun returns what would be restored.
+func (r *restorer) dryRun(ctx context.Context) ([]Result, error) {
+	snap, wanted, list, err := r.selectSegments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, seg := range wanted {
+		list = append(list, r.plannedResult(snap, seg))
+	}
+	return list, nil
+}
+
+// selectSegments observes the target and returns the stored segments to restore, and a
+// failed result for each required segment that has no copy.
+func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []storedSegment, []Result, error) {
+	snap, err := r.observe(ctx)
+	if err != nil {
+		return snap, nil, nil, err
+	}
+	if why := snap.NotLocal; why != "" {
+		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotHere, why)
+	}
+	ofAnyLog := sortStored(listStored(ctx, r.Backends, r.Store, r.Target.Name, r.Log), snap)
+	all, err := restorableExtents(ofAnyLog, snap, r.Segments)
+	if err != nil {
+		return snap, nil, nil, err
+	}
+	wanted, err := selectByName(all, r.Segments)
+	missingStore := r.missingStore(ctx)
+	if errors.Is(err, ErrNoCopy) {
+		err = cmp.Or(missingStore, err)
+	}
+	if err != nil {
+		return snap, nil, nil, err
+	}
+	list := rangeGaps(all, snap, r.Segments)
+	if !r.Needed {
+		return snap, wanted, list, nil
+	}
+	if !r.hasRecoveryPoints(snap) {
+		return snap, nil, nil, cmp.Or(missingStore, fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown))
+	}
+	required, unavailable := selectRequired(all, snap, r.For)
+	for _, gap := range unavailable {
+		result := gap.result()
+		result.Evidence += gap.otherLogHint(ofAnyLog)
+		if missingStore != nil {
+			result.Evidence = "required but not on the system; " + missingStore.Error()
+		}
+		list = append(list, result)
+	}
+	return snap, union(all, wanted, required), list, nil
+}
+
+// plannedResult returns the commands that restore a segment, or why it is not restored.
+func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Result {
+	result := Result{Segment: seg.id(), Copy: seg.copies[0], State: plugins.Planned}
+	if s, exists := snap.Segment(seg.id()); exists && s.State.Readable() {
+		result.State, result.Evidence = plugins.Skipped, "already on the system, "+s.State.String()
+		if p, known := snap.Segments[seg.id()]; !known || !p.CopiedBy(result.Copy) {
+			result.State, result.Evidence = plugins.Failed, fmt.Sprintf("a different segment with this name is on the system%s; the copy is of %s", attachedSuffix(s.Opened), seg.describe())
+		}
+		return result
+	}
+	commands, err := drivers.For(r.Target).RestoreCommands(seg.id(), r.Stores[result.Copy.Store])
+	if err != nil {
+		result.State, result.Evidence = plugins.Failed, err.Error()
+	}
+	for _, c := range commands {
+		result.Statements = append(result.Statements, c.Text)
+	}
+	if snap.Directory != "" {
+		result.Path = mq.JoinPath(snap.Directory, seg.id().Name)
+	}
+	return result
+}
+
+// restoreAll restores the selected segments and records that if the ledger works.
+func (r *restorer) restoreAll(ctx context.Context) (list []Result, err error) {
+	writer, err := r.Gate.Writer(ctx, r.Target, drivers.For(r.Target))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, writer.Close()) }()
+	snap, wanted, list, err := r.selectSegments(ctx)
+	if err == nil {
+		err = r.checkLogContent(ctx, writer, snap, wanted)
+	}
+	if err != nil {
+		return list, err
+	}
+	if !r.unrecorded { // only with the lease
+		r.tryLedger(func() error { return r.cleanUpInterrupted(ctx, writer) })
+	}
+	list = append(list, r.damagedOnSystem(ctx, writer, snap)...)
+	if len(wanted) == 0 {
+		return list, nil
+	}
+	for _, seg := range wanted {
+		result := r.plannedResult(snap, seg)
+		if result.State == plugins.Skipped && snap.Directory != "" {
+			result.State, result.Evidence = r.compareExtent(ctx, writer, result.Copy)
+		}
+		list = append(list, result)
+	}
+	rec := r.newRecord(wanted, list)
+	r.tryLedger(func() error { return r.Ledger.Begin(ctx, rec) })
+	// Hold the whole log first, in case this process dies halfway.
+	r.tryLedger(func() error { return r.replaceHold(ctx, snap, recovery.SegmentID{QueueManager: r.Target.Name}) })
+	err = r.restoreInOrder(ctx, writer, wanted, list[len(list)-len(wanted):])
+	ctx = context.WithoutCancel(ctx)
+	if err == nil {
+		r.tryLedger(func() error { return r.holdRestored(ctx, snap, list) })
+	}
+	finishRecord(&rec, list, r.Now())
+	r.tryLedger(func() error { return r.Ledger.Finish(ctx, rec) })
+	return list, err
+}
+
+// compareExtent decides the outcome for an extent that is already in the log
+// directory: skipped if it is identical to the copy, otherwise failed.
+func (r *restorer) compareExtent(ctx context.Context, writer connect.Writer, c recovery.Copy) (state plugins.State, evidence string) {
+	switch err := r.CompareWithCopy(ctx, writer, c); {
+	case errors.Is(err, operation.ErrContentDiffers):
+		return plugins.Failed, "the file exists and differs from the copy; if it is damaged, move it out of the log directory and restore again"
+	case err != nil:
+		return plugins.Failed, "the file exists and cannot be compared with the copy: " + err.Error()
+	}
+	return plugins.Skipped, "already on the system and identical to the copy"
+}
+
+// damagedOnSystem returns the needed extents that are in the log directory but
+// differ from their copies.
+func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot) []Result {
+	if !r.Needed || snap.Directory == "" {
+		return nil
+	}
+	var list []Result
+	inv := filterRanges(snap.Inventories, r.For)[0]
+	for _, s := range inv.Segments {
+		isRequired := slices.ContainsFunc(inv.Needs, func(n recovery.Need) bool { return n.Kind != recovery.Hold && n.From <= s.To })
+		if !isRequired || s.State == recovery.Absent {
+			continue
+		}
+		if c, ok := snap.VerifiedCopy(s.ID); ok {
+			if state, evidence := r.compareExtent(ctx, writer, c); state == plugins.Failed {
+				list = append(list, Result{Segment: s.ID, Copy: c, State: state, Evidence: evidence})
+			}
+		}
+	}
+	return list
+}
+
+// restoreInOrder restores the segments one by one and stops at the first failure, because
+// an older receiver can join the chain only in front of a newer one. The error is the
+// context's.
+func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wanted []storedSegment, list []Result) error {
+	stopReason := ""
+	for i := range list {
+		result := &list[i]
+		if result.State == plugins.Planned && stopReason != "" {
+			result.State, result.Evidence = plugins.Skipped, stopReason
+			continue
+		}
+		if result.State == plugins.Planned {
+			if err := r.restoreSegment(ctx, writer, wanted[i], result); err != nil {
+				return err
+			}
+		}
+		if result.State == plugins.Failed {
+			stopReason = result.Segment.String() + ", which is newer, was not restored"
+		}
+	}
+	return nil
+}
+
+func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, seg storedSegment, result *Result) error {
+	if ctx.Err() != nil {
+		result.State, result.Evidence = plugins.Skipped, "not attempted"
+		return context.Cause(ctx)
+	}
+	copied, err := r.restoreFromAnyStore(ctx, writer, seg)
+	result.Copy, result.State = copied, plugins.Done
+	result.Evidence = fmt.Sprintf("from store %s, SHA-256 %s", copied.Store, copied.SHA256)
+	if err != nil {
+		result.State, result.Evidence = plugins.Failed, err.Error()
+	}
+	return nil
+}
+
+// holdRestored replaces the hold on the whole log with one from the oldest restored
+// segment onwards, or lifts it if nothing was restored.
+func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, list []Result) error {
+	for i := len(list) - 1; i >= 0; i-- { // they are restored newest first
+		if list[i].State == plugins.Done {
+			return r.replaceHold(ctx, snap, list[i].Segment)
+		}
+	}
+	return r.Ledger.LiftHold(ctx, r.holdID, r.Owner())
+}
+
+// restoreFromAnyStore restores from the first intact copy. A damaged copy is marked in
+// its store.
+func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Writer, seg storedSegment) (recovery.Copy, error) {
+	var problems []error
+	for _, c := range seg.copies {
+		damaged, err := r.restoreCopy(ctx, writer, c)
+		if err == nil {
+			return c, nil
+		}
+		problems = append(problems, fmt.Errorf("store %s: %w", c.Store, err))
+		if !damaged && !errors.Is(err, connect.ErrNoLibrary) {
+			break
+		}
+	}
+	return seg.copies[0], errors.Join(problems...)
+}
+
+// restoreCopy restores one copy, and reports whether a failure was the copy's fault.
+func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) (damaged bool, err error) {
+	backend := r.Backends[c.Store]
+	content, err := backend.Open(ctx, c)
+	if err != nil {
+		return true, err
+	}
+	reader := &errorRecordingReader{Reader: content}
+	_, err = writer.Restore(ctx, c, r.Stores[c.Store], reader)
+	err = errors.Join(err, content.Close())
+	damaged = errors.Is(reader.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
+	if damaged {
+		if verifyErr := backend.Verify(ctx, c); verifyErr != nil {
+			r.Log.Warn("the copy is damaged", "store", c.Store, "segment", c.Segment.String(), "err", verifyErr)
+		}
+	}
+	return damaged, err
+}
+
+// errorRecordingReader remembers a read error, whatever the writer does with it.
+type errorRecordingReader struct {
+	io.Reader
+	err error
+}
+
+func (r *errorRecordingReader) Read(b []byte) (n int, err error) {
+	n, err = r.Reader.Read(b)
+	if err != nil && err != io.EOF {
+		r.err = err
+	}
+	return n, err
+}
+
+// replaceHold holds the log from a segment onwards, or all of it if id has no name, and
+// then lifts this restore's previous hold.
+func (r *restorer) replaceHold(ctx context.Context, snap snapshot.Snapshot, id recovery.SegmentID) error {
+	now := r.Now()
+	for _, inv := range snap.Inventories {
+		if inv.QueueManager == id.QueueManager && !inv.Observed.IsZero() {
+			now = inv.Observed
+		}
+	}
+	until := r.Until
+	if until.IsZero() {
+		until = now.Add(DefaultHoldDuration)
+	}
+	hold, err := r.Ledger.AddHold(ctx, ledger.Hold{
+		Target: r.Target.Name, Since: now, Until: until, UntilStart: true,
+		Library: id.Library, Segment: id.Name, Reason: "restored", By: r.Owner(),
+	})
+	if err != nil {
+		return err
+	}
+	previous := r.holdID
+	r.holdID = hold.ID
+	if previous == 0 {
+		return nil
+	}
+	return r.Ledger.LiftHold(ctx, previous, r.Owner())
+}

@@ -1,0 +1,302 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Errors from selecting the segments to restore.
+var (
+	ErrNoCopy    = errors.New("no store has a verified copy of it")
+	ErrNoRange   = errors.New("invalid range")
+	ErrAmbiguous = errors.New("the stores have several segments with this name, and none belongs to the current chain")
+)
+
+// storedSegment is a segment with its copies, one from each store that has it.
+type storedSegment struct {
+	opened, closed mq.Stamp
+	copies         []recovery.Copy // sorted by store name; never empty
+	position       int             // in the current chain, oldest first, from 1; 0 if not in it
+	explicit       bool            // selected by checksum, whichever log it belongs to
+}
+
+func (seg storedSegment) id() recovery.SegmentID { return seg.copies[0].Segment }
+
+func (seg storedSegment) key() observe.CopyKey { return observe.KeyOf(seg.copies[0]) }
+
+// listStored returns a queue manager's segments in the stores. Names are reused, so
+// several may have the same name. Unreadable manifests are skipped.
+func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, queueManager string, log *slog.Logger) []storedSegment {
+	found := make(map[observe.CopyKey][]recovery.Copy)
+	for name, s := range stores {
+		if onlyStore != "" && onlyStore != name {
+			continue
+		}
+		for c, err := range s.List(ctx, queueManager) {
+			switch {
+			case err != nil:
+				log.Warn("cannot read a stored copy", "store", name, "err", err)
+			case c.Verified && c.Segment.QueueManager == queueManager:
+				found[observe.KeyOf(c)] = append(found[observe.KeyOf(c)], c)
+			}
+		}
+	}
+	all := make([]storedSegment, 0, len(found))
+	for _, copies := range found {
+		slices.SortFunc(copies, func(a, b recovery.Copy) int { return strings.Compare(a.Store, b.Store) })
+		opened, errOpened := mq.ParseStamp(copies[0].Opened)
+		closed, errClosed := mq.ParseStamp(copies[0].Closed)
+		if errOpened == nil && errClosed == nil { // otherwise the segment cannot be identified
+			all = append(all, storedSegment{opened: opened, closed: closed, copies: copies})
+		}
+	}
+	return all
+}
+
+// sortStored sorts segments oldest first. Those that the snapshot placed in the log keep
+// that order, even if the clock was set back. The snapshot only places copies that are
+// required or on the system, so the other copies of this log are merged in by time and
+// number. Copies of other logs come first.
+func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
+	positions := make(map[observe.CopyKey]int)
+	for _, inv := range snap.Inventories {
+		for _, c := range inv.Copies {
+			positions[observe.KeyOf(c)] = len(positions) + 1
+		}
+	}
+	placedNames := make(map[recovery.SegmentID]bool)
+	for i := range all {
+		if all[i].position = positions[all[i].key()]; all[i].position > 0 {
+			placedNames[all[i].id()] = true
+		}
+	}
+	slices.SortFunc(all, func(a, b storedSegment) int {
+		return cmp.Or(cmp.Compare(a.position, b.position), a.opened.Compare(b.opened.Time), compareNumbers(a, b),
+			strings.Compare(a.id().String(), b.id().String()), a.closed.Compare(b.closed.Time))
+	})
+	var sorted, unplaced []storedSegment
+	for _, seg := range all {
+		sameLog, _ := multi.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
+		switch {
+		case seg.position > 0:
+			for len(unplaced) > 0 && unplaced[0].precedes(seg) {
+				sorted, unplaced = append(sorted, unplaced[0]), unplaced[1:]
+			}
+			sorted = append(sorted, seg)
+		case sameLog && !placedNames[seg.id()]:
+			unplaced = append(unplaced, seg)
+		default:
+			sorted = append(sorted, seg)
+		}
+	}
+	return append(sorted, unplaced...)
+}
+
+// precedes reports whether seg was written before other. Sequence numbers can be reset,
+// so they decide only within the hour that daylight saving time repeats.
+func (seg storedSegment) precedes(other storedSegment) bool {
+	later := seg.opened.Sub(other.opened.Time)
+	return later < 0 || later <= time.Hour && compareNumbers(seg, other) <= 0
+}
+
+// compareNumbers orders extents by their numbers, which wrap around, and receivers by
+// their first sequence number.
+func compareNumbers(a, b storedSegment) int {
+	_, from, errFrom := mq.ParseExtent(a.id().Name)
+	_, to, errTo := mq.ParseExtent(b.id().Name)
+	if errFrom == nil && errTo == nil {
+		return cmp.Compare(0, mq.ExtentDistance(from, to))
+	}
+	return cmp.Compare(a.key().First, b.key().First)
+}
+
+// describe distinguishes the segment from others with the same name.
+func (seg storedSegment) describe() string {
+	if seg.opened.IsZero() {
+		return "a segment of " + cmp.Or(seg.copies[0].Incarnation, "an unknown log")
+	}
+	return fmt.Sprintf("the segment written from %s to %s", seg.opened, seg.closed)
+}
+
+func attachedSuffix(opened string) string {
+	if opened == "" {
+		return ""
+	}
+	return ", attached " + opened
+}
+
+// selectByName returns the segments that the names and ranges select, without duplicates.
+// They are newest first, because a restored receiver joins the chain in front of a newer
+// one.
+func selectByName(all []storedSegment, arguments []string) ([]storedSegment, error) {
+	chosen := make(map[int]bool)
+	for _, argument := range arguments {
+		first, last, isRange := strings.Cut(argument, "..")
+		from, err := findByName(all, first)
+		to := from
+		if err == nil && isRange {
+			to, err = findByName(all, last)
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case to < from:
+			return nil, fmt.Errorf("%s: %w: %s is older than %s", argument, ErrNoRange, last, first)
+		}
+		for i := from; i <= to; i++ {
+			if all[i].id().Library == all[from].id().Library {
+				chosen[i] = true
+			}
+		}
+	}
+	var list []storedSegment
+	names := make(map[recovery.SegmentID]bool)
+	for i := len(all) - 1; i >= 0; i-- {
+		if !chosen[i] {
+			continue
+		}
+		if id := all[i].id(); names[id] {
+			return nil, ambiguousError(all, id)
+		}
+		names[all[i].id()] = true
+		list = append(list, all[i])
+	}
+	return list, nil
+}
+
+// findByName returns the index of the segment given as NAME or LIBRARY/NAME. Among
+// several with that name it prefers the one in the current chain. An attach or detach
+// time selects another: NAME@2026-05-27T13:59:00.
+func findByName(all []storedSegment, segment string) (int, error) {
+	name, matchesTime := segment, func(storedSegment) bool { return true }
+	if at := strings.LastIndexByte(segment, '@'); at >= 0 {
+		// A name may contain @, so the suffix counts only if it is a time.
+		if stamp, err := mq.ParseStamp(segment[at+1:]); err == nil && !stamp.IsZero() {
+			name = segment[:at]
+			matchesTime = func(seg storedSegment) bool {
+				return seg.opened.Second().Equal(stamp.Second().Time) || seg.closed.Second().Equal(stamp.Second().Time)
+			}
+		}
+	}
+	var found, inChain []int
+	for i, seg := range all {
+		if seg.explicit && seg.selectedBy(segment) {
+			return i, nil
+		}
+		id := seg.id()
+		if id.Name != name && id.String() != name || !matchesTime(seg) {
+			continue
+		}
+		if len(found) > 0 && all[found[0]].id() != id {
+			return 0, fmt.Errorf("%s: there are copies from several libraries; specify LIBRARY/%s", segment, segment)
+		}
+		found = append(found, i)
+		if seg.position > 0 {
+			inChain = append(inChain, i)
+		}
+	}
+	switch {
+	case len(found) == 0:
+		return 0, fmt.Errorf("%s: %w", segment, ErrNoCopy)
+	case len(found) == 1:
+		return found[0], nil
+	case len(inChain) == 1:
+		return inChain[0], nil
+	}
+	return 0, ambiguousError(all, all[found[0]].id())
+}
+
+// ambiguousError lists the segments that share a name, so that the operator can choose
+// one.
+func ambiguousError(all []storedSegment, id recovery.SegmentID) error {
+	var list []string
+	for _, seg := range all {
+		if seg.id() == id {
+			list = append(list, seg.qualifiedName())
+		}
+	}
+	return fmt.Errorf("%s: %w; select one by its attach or detach time: %s", id, ErrAmbiguous, strings.Join(list, "; "))
+}
+
+// qualifiedName returns the name with the times that findByName accepts.
+func (seg storedSegment) qualifiedName() string {
+	if seg.opened.IsZero() {
+		return seg.id().Name + " of " + seg.describe()
+	}
+	return fmt.Sprintf("%s@%s to %s", seg.id().Name, seg.opened.Format("2006-01-02T15:04:05"), seg.closed.Format("2006-01-02T15:04:05"))
+}
+
+// selectRequired returns the segments that a recovery requires and that are not on the
+// system, newest first: those that have a copy and those that do not. kind is
+// recovery.Restart, recovery.Media, or zero for every kind of recovery.
+func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.NeedKind) (list []storedSegment, unavailable []missingRange) {
+	placed := make(map[recovery.SegmentID]storedSegment)
+	for _, seg := range all {
+		if seg.position > 0 {
+			placed[seg.id()] = seg // only one segment of each name is in the chain
+		}
+	}
+	keepAll := recovery.Promise{Strategy: recovery.Conservative}
+	for _, manager := range recovery.Decide(filterRanges(snap.Inventories, kind), keepAll).Managers {
+		for i := len(manager.Verdicts) - 1; i >= 0; i-- {
+			id := manager.Inventory.Segments[i].ID
+			seg, known := placed[id]
+			switch kind := manager.Verdicts[i].Kind; {
+			case kind == recovery.Archived && known:
+				list = append(list, seg)
+			case kind == recovery.Archived, kind == recovery.Lost:
+				unavailable = appendMissing(unavailable, manager.Inventory.Segments[i])
+			}
+		}
+	}
+	return list, unavailable
+}
+
+// filterRanges keeps only the required ranges of one kind of recovery. If there are none,
+// it uses the published point, which is the older of the restart and media recovery
+// points.
+func filterRanges(inventories []recovery.Inventory, kind recovery.NeedKind) []recovery.Inventory {
+	if kind == recovery.NeedUnknown {
+		return inventories
+	}
+	list := slices.Clone(inventories)
+	for i := range list {
+		isOtherKind := func(n recovery.Need) bool {
+			return n.Kind != kind && (kind != recovery.Restart || n.Kind != recovery.UnitOfWork)
+		}
+		ranges := slices.DeleteFunc(slices.Clone(list[i].Needs), isOtherKind)
+		if len(ranges) == 0 {
+			ranges = slices.DeleteFunc(slices.Clone(list[i].Needs), func(n recovery.Need) bool { return n.Kind != recovery.Published })
+		}
+		list[i].Needs = ranges
+	}
+	return list
+}
+
+// union returns the segments in a or b, newest first, without duplicates.
+func union(all, a, b []storedSegment) []storedSegment {
+	chosen := make(map[observe.CopyKey]bool)
+	for _, seg := range append(append([]storedSegment{}, a...), b...) {
+		chosen[seg.key()] = true
+	}
+	var list []storedSegment
+	for i := len(all) - 1; i >= 0; i-- {
+		if chosen[all[i].key()] {
+			list = append(list, all[i])
+		}
+	}
+	return list
+}

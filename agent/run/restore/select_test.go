@@ -1,0 +1,134 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"io"
+	"iter"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// listOnlyStore is a store that can only list its copies.
+type listOnlyStore struct {
+	store.Store
+	copies []recovery.Copy
+}
+
+func (l listOnlyStore) List(context.Context, string) iter.Seq2[recovery.Copy, error] {
+	return func(yield func(recovery.Copy, error) bool) {
+		for _, c := range l.copies {
+			if !yield(c, nil) {
+				return
+			}
+		}
+	}
+}
+
+func (listOnlyStore) Open(context.Context, recovery.Copy) (io.ReadCloser, error) {
+	return nil, errors.New("not implemented")
+}
+
+// parseCopy parses "NUMBER ATTACH DETACH FIRST LAST" as the copy of a receiver in LIB.
+func parseCopy(spec string) recovery.Copy {
+	f := strings.Fields(spec)
+	return recovery.Copy{
+		Segment: recovery.SegmentID{QueueManager: "Q", Library: "LIB", Name: "AMQA00000" + f[0]}, Store: "vault",
+		Opened: "2026-05-27 " + f[1] + ":00", Closed: "2026-05-27 " + f[2] + ":00", From: f[3], To: f[4], Verified: true,
+	}
+}
+
+// Among segments with the same name, the one in the current chain is selected. If there
+// is none, the operator must give a time.
+func TestSelectByName(t *testing.T) {
+	own := []recovery.Copy{parseCopy("1 08:00 09:00 1 10"), parseCopy("2 09:00 10:00 11 20"), parseCopy("3 10:00 04:00 21 30"), parseCopy("4 04:00 05:00 31 40")}
+	others := []recovery.Copy{parseCopy("2 09:00 10:30 11 20"), parseCopy("3 10:30 11:00 21 30"), parseCopy("6 12:00 13:00 51 60"), parseCopy("7 13:00 14:00 61 70"), parseCopy("7 13:00 15:00 61 80")}
+	snap := snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: own}}}}
+	copies := listOnlyStore{copies: append(append([]recovery.Copy{}, others...), own...)}
+	all := sortStored(listStored(t.Context(), map[string]store.Store{"vault": copies}, "", "Q", slog.New(slog.DiscardHandler)), snap)
+	tests := []struct {
+		argument string
+		want     string // numbers and detach times, newest first
+		err      error
+	}{
+		{argument: "AMQA000002", want: "2 to 10:00"},
+		{argument: "LIB/AMQA000003", want: "3 to 04:00"},
+		{argument: "AMQA000001..AMQA000004", want: "4 to 05:00, 3 to 04:00, 2 to 10:00, 1 to 09:00"}, // by the chain, whatever the clock did
+		{argument: "AMQA000006", want: "6 to 13:00"},
+		{argument: "AMQA000007", err: ErrAmbiguous},
+		{argument: "AMQA000007@2026-05-27T15:00:00", want: "7 to 15:00"},
+		{argument: "LIB/AMQA000007@2026-05-27-14.00.00", want: "7 to 14:00"},
+		{argument: "AMQA000007@2026-05-27T13:00:00", err: ErrAmbiguous},
+		{argument: "AMQA000007@2026-05-27T16:00:00", err: ErrNoCopy},
+		{argument: "AMQA000003@2026-05-27T11:00:00", want: "3 to 11:00"},
+		{argument: "AMQA000006..AMQA000007@2026-05-27T15:00:00", err: ErrAmbiguous},
+		{argument: "AMQA000003@2026-05-27T11:00:00..AMQA000004", err: ErrAmbiguous},
+		{argument: "AMQA000009", err: ErrNoCopy},
+		{argument: "AMQA000001@", err: ErrNoCopy},
+		{argument: "AMQA000004..AMQA000002", err: ErrNoRange},
+	}
+	for _, test := range tests {
+		list, err := selectByName(all, []string{test.argument})
+		var got []string
+		for _, seg := range list {
+			got = append(got, strings.TrimPrefix(seg.id().Name, "AMQA00000")+" to "+seg.closed.Format("15:04"))
+		}
+		if text := strings.Join(got, ", "); text != test.want || !errors.Is(err, test.err) {
+			t.Errorf("%s: %s, %v; want %s, %v", test.argument, text, err, test.want, test.err)
+		}
+	}
+	_, err := selectByName(all, []string{"AMQA000007"})
+	if want := "AMQA000007@2026-05-27T13:00:00 to 2026-05-27T14:00:00; AMQA000007@2026-05-27T13:00:00 to 2026-05-27T15:00:00"; !strings.Contains(err.Error(), want) {
+		t.Errorf("%v, want %s", err, want)
+	}
+}
+
+// A segment that is already on the system does not change what a range selects.
+func TestRangeAroundPresentSegment(t *testing.T) {
+	copies := []recovery.Copy{parseCopy("1 08:00 09:00 1 10"), parseCopy("2 09:00 10:00 11 20"), parseCopy("3 10:00 11:00 21 30"), parseCopy("4 11:00 12:00 31 40")}
+	for present := range copies {
+		snap := snapshot.Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: copies[present : present+1]}}}}
+		all := listStored(t.Context(), map[string]store.Store{"vault": listOnlyStore{copies: copies}}, "", "Q", slog.New(slog.DiscardHandler))
+		list, err := selectByName(sortStored(all, snap), []string{"AMQA000001..AMQA000003"})
+		got := ""
+		for _, seg := range list {
+			got += strings.TrimPrefix(seg.id().Name, "AMQA00000")
+		}
+		if got != "321" || err != nil {
+			t.Errorf("receiver %d present: selected %q, %v; want 321", present+1, got, err)
+		}
+	}
+}
+
+// Any arguments select only stored segments, newest first and without duplicates.
+func FuzzSelectByName(f *testing.F) {
+	for _, seed := range []string{"AMQA000001", "LIB/AMQA000001..AMQA000003", "..", "../../etc/passwd", "AMQA000003..AMQA000001", "/", "OTHER/AMQA000002..LIB/AMQA000003", "AMQA000001@1970-01-01T00:00:00", "LIB/AMQA000002@.."} {
+		f.Add(seed, "AMQA000002")
+	}
+	var all []storedSegment
+	for i, id := range []recovery.SegmentID{
+		{QueueManager: "Q", Library: "LIB", Name: "AMQA000001"}, {QueueManager: "Q", Library: "OTHER", Name: "AMQA000002"},
+		{QueueManager: "Q", Library: "LIB", Name: "AMQA000002"}, {QueueManager: "Q", Library: "LIB", Name: "AMQA000003"},
+	} {
+		all = append(all, storedSegment{opened: mq.LocalStamp(time.Unix(int64(i), 0)), copies: []recovery.Copy{{Segment: id, Store: "vault"}}})
+	}
+	f.Fuzz(func(t *testing.T, first, second string) {
+		list, err := selectByName(all, []string{first, second})
+		if err != nil && list != nil {
+			t.Error("both a list and an error")
+		}
+		for i := 1; i < len(list); i++ {
+			if !list[i].opened.Before(list[i-1].opened.Time) {
+				t.Errorf("%s comes after %s", list[i].id(), list[i-1].id())
+			}
+		}
+	})
+}

@@ -1,0 +1,409 @@
+package run
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/multi"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/archive"
+)
+
+const extentPolicies = `
+policy "conservative" {
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "conservative"
+    unsaved  = "delete"
+  }
+}
+policy "unsaved" {
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "conservative"
+    store    = "vault"
+    unsaved  = "delete"
+  }
+}
+policy "saved" {
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "conservative"
+    store    = "vault"
+    unsaved  = "save"
+  }
+}
+policy "fast-startup" {
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "fast-startup"
+    store    = "vault"
+    unsaved  = "save"
+  }
+}
+policy "aggressive" {
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "aggressive"
+    store    = "vault"
+    unsaved  = "save"
+  }
+}
+`
+
+// extentSite is a fake Multiplatforms host with one queue manager, a store and a ledger,
+// all using real files.
+type extentSite struct {
+	*testSite
+	host     *fakemq.Host
+	logDir   string
+	stateDir string
+	hook     hookDialer
+	// shift is the offset of the agent's clock.
+	shift atomic.Int64
+}
+
+// restartOldest is a log whose restart point is older than its media recovery point.
+func restartOldest() fakemq.Manager {
+	return fakemq.Manager{Name: "QM1", First: 100, Current: 130, Restart: 112, Media: 120}
+}
+
+// mediaOldest is a log whose media recovery point is older than its restart point.
+func mediaOldest() fakemq.Manager {
+	return fakemq.Manager{Name: "QM1", First: 100, Current: 120, Restart: 115, Media: 108}
+}
+
+func newExtentSite(t *testing.T, m fakemq.Manager) *extentSite {
+	t.Helper()
+	s := &extentSite{testSite: &testSite{t: t, policyText: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
+	s.now = func() time.Time { return time.Now().Add(time.Duration(s.shift.Load())) }
+	var err error
+	s.host, err = fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
+	s.must(err)
+	if m.Bytes == 0 {
+		m.Bytes = 8192
+	}
+	m, err = s.host.Create(m)
+	s.must(err)
+	s.logDir = m.Active()
+	s.storeDir = filepath.Join(t.TempDir(), "vault")
+	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir, SameFilesystem: true})
+	s.must(err)
+
+	s.stateDir = filepath.Join(t.TempDir(), "state")
+	s.openLedger()
+	t.Cleanup(func() { _ = s.ledger.Close() })
+	s.plugin = archiveAdapter{archive.Plugin{Version: "1"}}
+	return s
+}
+
+func (s *extentSite) openLedger() {
+	s.t.Helper()
+	var err error
+	s.ledger, err = ledger.Open(s.t.Context(), s.stateDir, ledger.Options{Clock: s.now})
+	s.must(err)
+}
+
+// options returns the options of one run, with a new connection.
+func (s *extentSite) options(mode connect.Mode, policy string) Order {
+	s.t.Helper()
+	o := s.testSite.options(mode, policy)
+	dial := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
+	if !testrun.Nightly() {
+		dial = multi.Dial(fakeCommands{s.host})
+	}
+	if s.wrap != nil {
+		dial = s.wrap(dial)
+	}
+	keepers := map[string]store.Store{"vault": s.store}
+	o.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
+	o.Gate = connect.New(mode, map[string]connect.Dialer{s.target.Name: connect.Hosted(&s.hook, Knowledge{s.ledger, keepers})})
+	o.Simulated = nil
+	s.hook.Dialer = dial
+	return o
+}
+
+// run runs a policy and fails the test on an error.
+func (s *extentSite) run(mode connect.Mode, policy string) record.Record {
+	s.t.Helper()
+	rec, err := Run(s.t.Context(), s.options(mode, policy))
+	s.must(err)
+	return rec
+}
+
+// apply applies a policy, after a dry run if the target is new, and returns the target's
+// record.
+func (s *extentSite) apply(policy string) record.Target {
+	s.t.Helper()
+	known, err := s.ledger.Known(s.t.Context(), s.target.Name)
+	s.must(err)
+	if !known {
+		s.run(connect.Plan, policy)
+	}
+	return s.run(connect.Apply, policy).Targets[0]
+}
+
+// checkActions checks that a record has no error or critical finding and has the given
+// actions.
+func (s *extentSite) checkActions(target record.Target, want string) {
+	s.t.Helper()
+	if target.Error != "" || hasCriticalFinding(target) {
+		s.t.Errorf("error %q, findings %v", target.Error, target.Findings)
+	}
+	if got := extentOutcomes(target); got != want {
+		s.t.Errorf("actions\n%s\nwant\n%s", got, want)
+	}
+}
+
+// extentOutcomes formats actions as "delete 100 done, delete 101 done".
+func extentOutcomes(t record.Target) string {
+	var list []string
+	for _, a := range t.Actions {
+		name := filepath.Base(a.Object)
+		if _, number, err := mq.ParseExtent(name); err == nil {
+			name = strings.TrimLeft(name[1:8], "0")
+			if number == 0 {
+				name = "0"
+			}
+		}
+		list = append(list, a.Kind+" "+name+" "+a.Outcome)
+	}
+	return strings.Join(list, ", ")
+}
+
+// forExtents expands the templates for each extent in an inclusive range, replacing N
+// with its number.
+func forExtents(from, to int, templates ...string) string {
+	var list []string
+	for n := from; n <= to; n++ {
+		for _, w := range templates {
+			list = append(list, strings.ReplaceAll(w, "N", strings.TrimLeft(mq.ExtentName(n)[1:8], "0")))
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// change modifies the fake queue manager.
+func (s *extentSite) change(f func(*fakemq.Manager)) {
+	s.t.Helper()
+	s.must(s.host.Change(s.target.Name, f))
+}
+
+func (s *extentSite) manager() fakemq.Manager {
+	s.t.Helper()
+	m, err := s.host.Manager(s.target.Name)
+	s.must(err)
+	return m
+}
+
+func (s *extentSite) path(number int) string { return filepath.Join(s.logDir, mq.ExtentName(number)) }
+
+// extentNumbers returns the numbers of the S files, sorted by name.
+func (s *extentSite) extentNumbers() []int {
+	s.t.Helper()
+	var numbers []int
+	for _, name := range s.fileNames() {
+		if kind, number, err := mq.ParseExtent(name); err == nil && kind == mq.LogExtent {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}
+
+// fileNames lists the log directory.
+func (s *extentSite) fileNames() []string {
+	s.t.Helper()
+	m := s.manager()
+	names, err := m.Extents()
+	s.must(err)
+	return names
+}
+
+// checkExtents checks that exactly the extents in an inclusive range exist.
+func (s *extentSite) checkExtents(from, to int) {
+	s.t.Helper()
+	var want []int
+	for n := from; n <= to; n++ {
+		want = append(want, n)
+	}
+	if got := s.extentNumbers(); !slices.Equal(got, want) {
+		s.t.Errorf("extents %v exist, want %d to %d", got, from, to)
+	}
+}
+
+// checksums returns the checksums of the existing extents in a range, by number.
+func (s *extentSite) extentChecksums(from, to int) map[int]string {
+	s.t.Helper()
+	all := map[int]string{}
+	for n := from; n <= to; n++ {
+		body, err := os.ReadFile(s.path(n))
+		if errors.Is(err, os.ErrNotExist) {
+			continue
+		}
+		s.must(err)
+		sum := sha256.Sum256(body)
+		all[n] = hex.EncodeToString(sum[:])
+	}
+	return all
+}
+
+// archiveAdapter runs the archive plugin in the test process.
+type archiveAdapter struct{ archive.Plugin }
+
+func (archiveAdapter) SHA256() string { return "00" }
+
+func (archiveAdapter) Stop() error { return nil }
+
+func (archiveAdapter) Performs() bool { return false }
+
+func (archiveAdapter) Confirms() bool { return true }
+
+func (archiveAdapter) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+	return nil, nil
+}
+
+func (p archiveAdapter) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	return p.Plugin.Plan(ctx, request, testHost{asker, progress})
+}
+
+func (p archiveAdapter) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
+	return p.Plugin.Confirm(ctx, action, testHost{asker, progress})
+}
+
+func (archiveAdapter) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+	return plugins.Result{}, errors.New("not implemented")
+}
+
+// fakeCommands runs the fake MQ commands in the test process, which saves
+// thousands of process starts.
+type fakeCommands struct{ host *fakemq.Host }
+
+func (fakeCommands) IsLocal() bool { return true }
+
+func (f fakeCommands) OpenHost(context.Context, connect.Mode) (connect.Host, error) {
+	return connect.Host{Exec: f, Files: local.FS{}, DataRoot: f.host.Root, Now: time.Now, Close: func() error { return nil }}, nil
+}
+
+func (f fakeCommands) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
+	if ctx.Err() != nil {
+		return connect.ExecResult{}, context.Cause(ctx)
+	}
+	var stdout, stderr bytes.Buffer
+	code, ok := fakemq.Run(f.host.Bin, argv, stdin, &stdout, &stderr)
+	if !ok {
+		return connect.ExecResult{}, fmt.Errorf("%w: no fake command %s", connect.ErrNotSent, argv[0])
+	}
+	return connect.ExecResult{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), ExitCode: code}, nil
+}
+
+func (s *extentSite) takeSnapshot() snapshot.Snapshot {
+	s.t.Helper()
+	r := newRunner(s.options(connect.Plan, "saved"))
+	var snap snapshot.Snapshot
+	s.must(r.Env().Observe(s.t.Context(), s.target, func(cache *querycache.Cache) {
+		var err error
+		snap, err = snapshot.Take(s.t.Context(), cache.View(), s.target, platform.Retention{})
+		s.must(err)
+	}))
+	return snap
+}
+
+// storeCopy stores content as the copy of an extent, made by the given run.
+func (s *extentSite) storeCopy(snap snapshot.Snapshot, runID string, number int, content []byte) {
+	s.t.Helper()
+	segment, ok := snap.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)})
+	if !ok {
+		s.t.Fatalf("%d is not there", number)
+	}
+	facts := snap.Segments[segment.ID].Facts
+	facts.Bytes, facts.Run = int64(len(content)), runID
+	_, err := s.store.Put(s.t.Context(), segment, facts, bytes.NewReader(content))
+	s.must(err)
+}
+
+// newArchivedSite returns a site whose extents before the restart point already have
+// copies.
+func newArchivedSite(t *testing.T) *extentSite {
+	t.Helper()
+	s := newExtentSite(t, mediaOldest())
+	by := s.run(connect.Plan, "fast-startup").Run.ID
+	snap := s.takeSnapshot()
+	for n := 100; n < 115; n++ {
+		body, err := os.ReadFile(s.path(n))
+		s.must(err)
+		s.storeCopy(snap, by, n, body)
+	}
+	return s
+}
+
+// checkRetained checks that a run deleted nothing from an extent onwards, and that its
+// messages contain want.
+func (s *extentSite) checkRetained(target record.Target, from int, want string) {
+	s.t.Helper()
+	if !strings.Contains(allMessages(target), want) || taskOutcome(target, false) == Applied {
+		s.t.Errorf("messages do not contain %q: %s", want, allMessages(target))
+	}
+	if got := s.extentChecksums(from, 120); len(got) != 120-from+1 {
+		s.t.Errorf("%d extents remain from %d onwards", len(got), from)
+	}
+}
+
+func (s *extentSite) editQMIni(old, replacement string) {
+	s.t.Helper()
+	file := filepath.Join(s.manager().Data, "qm.ini")
+	body, err := os.ReadFile(file)
+	s.must(err)
+	if !strings.Contains(string(body), old) {
+		s.t.Fatalf("qm.ini has no %q", old)
+	}
+	s.must(os.WriteFile(file, []byte(strings.Replace(string(body), old, replacement, 1)), 0o660))
+}
+
+// scratchDir returns a directory outside the log but on the same file system.
+func (s *extentSite) scratchDir() string { return filepath.Dir(s.host.Root) }
+
+func (s *extentSite) countOpenIntents() int {
+	s.t.Helper()
+	open, err := s.ledger.OpenIntents(s.t.Context(), s.target.Name)
+	s.must(err)
+	return len(open)
+}
+
+// copyChecksums verifies the copies and returns their checksums by name.
+func (s *extentSite) copyChecksums() map[string]string {
+	s.t.Helper()
+	all := map[string]string{}
+	for c, err := range s.store.List(s.t.Context(), s.target.Name) {
+		s.must(err)
+		if c.Verified {
+			s.must(s.store.Verify(s.t.Context(), c))
+			all[c.Segment.Name] = c.SHA256
+		}
+	}
+	return all
+}

@@ -1,0 +1,363 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/ledger"
+	ibmidriver "github.com/mqhk/mqhk/agent/platform/ibmi"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/ibmi"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/journal"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// testSite is a simulated IBM i queue manager with a real store and ledger. The fixtures
+// for the other platforms embed it.
+type testSite struct {
+	t           *testing.T
+	dir         string // of the estate
+	policyText  string
+	target      mq.Target
+	ledger      *ledger.Ledger
+	store       store.Store
+	storeDir    string
+	plugin      Plugin // replaces the journal plugin
+	wrap        func(connect.Dialer) connect.Dialer
+	now         func() time.Time
+	after       func(time.Duration) <-chan time.Time
+	constraints func(mq.Target) []Binding
+	allow       map[string]policies.Capabilities // replaces defaultAllow
+	runs        int
+}
+
+const sitePolicies = `
+policy "conservative" {
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+    store    = "vault"
+    unsaved  = "save"
+  }
+}
+policy "unsaved" {
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+    unsaved  = "delete"
+    allow    = ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete", "alert", "custom"]
+  }
+}
+policy "fast-startup" {
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "fast-startup"
+    store    = "vault"
+    unsaved  = "save"
+  }
+}
+policy "aggressive" {
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "aggressive"
+    store    = "vault"
+    unsaved  = "save"
+  }
+}
+`
+
+// newJournalSite returns a site whose queue manager has run for some hours with small
+// receivers.
+func newJournalSite(t *testing.T, hours int) *testSite {
+	t.Helper()
+	s := &testSite{t: t, dir: filepath.Join(t.TempDir(), "estate"), policyText: sitePolicies, now: time.Now}
+	testrun.Fixture(t, fmt.Sprint("station ", hours), s.dir, func() {
+		start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
+		e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
+		s.must(err)
+		s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256}}))
+		p, err := workload.Named("office")
+		s.must(err)
+		p.Messages.Persistent, p.Messages.NonPersistent = 1500, 100
+		s.must(e.SetWorkload("ORDERS", p, 7))
+		_, err = e.Advance(t.Context(), time.Duration(hours)*time.Hour, nil)
+		s.must(err)
+		s.must(e.Close(t.Context()))
+		s.cl("CRTLIB LIB(MQVAULT)")
+	})
+	e, err := sim.Look(t.Context(), s.dir)
+	s.must(err)
+	s.target = e.Targets()[0]
+	s.must(e.Close(t.Context()))
+	s.storeDir = filepath.Join(t.TempDir(), "vault")
+	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir, SameFilesystem: true, Form: store.SaveFile})
+	s.must(err)
+	s.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{Clock: func() time.Time { return s.now() }})
+	s.must(err)
+	t.Cleanup(func() { _ = s.ledger.Close() })
+	return s
+}
+
+func (s *testSite) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// open opens the estate for the duration of do.
+func (s *testSite) open(do func(*sim.Estate)) {
+	s.t.Helper()
+	e, err := sim.Open(s.t.Context(), s.dir)
+	s.must(err)
+	do(e)
+	s.must(e.Close(s.t.Context()))
+}
+
+// cl runs CL commands as an operator would.
+func (s *testSite) cl(commands ...string) {
+	s.t.Helper()
+	s.open(func(e *sim.Estate) {
+		job := e.Job()
+		for _, text := range commands {
+			if _, err := e.CL(s.t.Context(), "ORDERS", job, text); err != nil {
+				s.t.Fatalf("%s: %v", text, err)
+			}
+		}
+	})
+}
+
+func (s *testSite) advance(hours int) {
+	s.t.Helper()
+	s.open(func(e *sim.Estate) {
+		_, err := e.Advance(s.t.Context(), time.Duration(hours)*time.Hour, nil)
+		s.must(err)
+	})
+}
+
+// Together these commands advance the recovery points.
+const (
+	changeReceiver = "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"
+	recordImages   = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
+)
+
+// receivers returns the names of the receivers on the system, oldest first.
+func (s *testSite) receivers() []string {
+	s.t.Helper()
+	e, err := sim.Look(s.t.Context(), s.dir)
+	s.must(err)
+	defer func() { s.must(e.Close(s.t.Context())) }()
+	facts, err := ibmi.ReadJournal(s.t.Context(), statelessEstate{e}, s.target)
+	s.must(err)
+	var names []string
+	for _, r := range facts.Receivers {
+		names = append(names, r.ID.Name)
+	}
+	return names
+}
+
+// statelessEstate answers queries about the agent's state with no rows.
+type statelessEstate struct{ *sim.Estate }
+
+func (b statelessEstate) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if q.Language.OfHost() {
+		return mq.Answer{At: b.Now()}, nil
+	}
+	return b.Estate.Ask(ctx, q)
+}
+
+// options returns the options of one run.
+func (s *testSite) options(mode connect.Mode, policy string) Order {
+	s.t.Helper()
+	file := filepath.Join(s.t.TempDir(), "site.hcl")
+	s.must(os.WriteFile(file, []byte(s.policyText), 0o600))
+	allow := s.allow
+	if allow == nil {
+		allow = defaultAllow
+	}
+	configuration, err := policies.Load(policies.Checks{Allow: allow}, file)
+	s.must(err)
+	chosen, err := configuration.Find(policy)
+	s.must(err)
+	backends := map[string]store.Store{"vault": s.store}
+	dial := ibmidriver.Dial(simconn.NewEstates().Transport(s.dir, "ORDERS"))
+	if s.wrap != nil {
+		dial = s.wrap(dial)
+	}
+	s.runs++
+	return Order{
+		ID: fmt.Sprintf("run-%d-%d", s.runs, time.Now().UnixNano()), Host: "here", By: "a test", Policies: chosen, Targets: []mq.Target{s.target},
+		Stores:  map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}},
+		Keepers: backends, Ledger: s.ledger,
+		Gate:      connect.New(mode, map[string]connect.Dialer{"ORDERS": connect.Hosted(dial, Knowledge{s.ledger, backends})}),
+		Simulated: []string{"ORDERS"}, Plugins: inProcessStarter{s.plugin}, Log: slog.New(slog.DiscardHandler), Now: s.now, After: s.after, Binds: constraintsOrNone(s.constraints),
+	}
+}
+
+// run runs a policy and fails the test on an error.
+func (s *testSite) run(mode connect.Mode, policy string) record.Record {
+	s.t.Helper()
+	rec, err := Run(s.t.Context(), s.options(mode, policy))
+	s.must(err)
+	return rec
+}
+
+// inProcessStarter returns the given plugin, or else the journal plugin.
+type inProcessStarter struct{ plugin Plugin }
+
+func (p inProcessStarter) Start(context.Context, string) (Plugin, error) {
+	if p.plugin != nil {
+		return p.plugin, nil
+	}
+	return journalAdapter{journal.Plugin{Version: "1"}}, nil
+}
+
+// journalAdapter runs the journal plugin in the test process.
+type journalAdapter struct{ journal.Plugin }
+
+func (journalAdapter) SHA256() string { return "00" }
+
+func (journalAdapter) Stop() error { return nil }
+
+func (journalAdapter) Performs() bool { return false }
+
+func (journalAdapter) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+	return nil, nil
+}
+
+func (p journalAdapter) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	return p.Plugin.Plan(ctx, request, testHost{asker, progress})
+}
+
+func (p journalAdapter) Confirms() bool {
+	_, ok := any(p.Plugin).(plugins.Confirmer)
+	return ok
+}
+
+func (p journalAdapter) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
+	confirmer, ok := any(p.Plugin).(plugins.Confirmer)
+	if !ok {
+		return plugins.Result{}, errors.New("not implemented")
+	}
+	return confirmer.Confirm(ctx, action, testHost{asker, progress})
+}
+
+func (journalAdapter) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {
+	return plugins.Result{}, errors.New("not implemented")
+}
+
+type testHost struct {
+	mq.Asker
+	progress func(string)
+}
+
+func (h testHost) Progress(_, _ int64, message string) { h.progress(message) }
+
+func (testHost) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
+
+// outcomes formats the actions of a record as "delete AMQA000001 done", one per line.
+func outcomes(t record.Target) string {
+	var b strings.Builder
+	for _, a := range t.Actions {
+		_, name, _ := strings.Cut(a.Object, "/")
+		fmt.Fprintf(&b, "%s %s %s\n", a.Kind, name, a.Outcome)
+	}
+	return b.String()
+}
+
+// defaultAllow holds the plugins' default allow lists. Those of the built-in plugins
+// match the ones that mqhk gives them.
+var defaultAllow = map[string]policies.Capabilities{
+	"journal": append(policies.Commands("CHGJRN", "RCDMQMIMG"), policies.Actions(policies.AllowArchive, policies.AllowDelete)...),
+	"archive": append(policies.Commands("RCDMQIMG"), policies.Actions(policies.AllowArchive, policies.AllowMarkArchived, policies.AllowDelete)...),
+	"keeper":  policies.Actions(policies.AllowDelete),
+}
+
+// newReadySite returns a site that is known to its ledger and has receivers eligible for
+// deletion.
+func newReadySite(t *testing.T) *testSite {
+	t.Helper()
+	s := newJournalSite(t, 30)
+	s.cl(changeReceiver, recordImages)
+	s.run(connect.Plan, "unsaved")
+	return s
+}
+
+// actionOutcomes returns the outcomes of the first target's actions, separated by spaces.
+func actionOutcomes(rec record.Record) string {
+	var list []string
+	for _, a := range rec.Targets[0].Actions {
+		list = append(list, a.Outcome)
+	}
+	return strings.Join(list, " ")
+}
+
+// newEmptiedSite returns a site whose detached receivers exist only in the store, their
+// names, oldest first, and the store's directory.
+func newEmptiedSite(t *testing.T) (s *testSite, gone []string, storeDir string) {
+	t.Helper()
+	s = newJournalSite(t, 12)
+	storeDir = filepath.Join(t.TempDir(), "vault")
+	var err error
+	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: storeDir, SameFilesystem: true, Form: store.SaveFile})
+	s.must(err)
+	s.cl(changeReceiver) // a manual change takes no checkpoint, so the startup point stays in the previous receiver
+	s.run(connect.Plan, "aggressive")
+	before := s.receivers()
+	rec := s.run(connect.Apply, "aggressive")
+	after := s.receivers()
+	if len(after) != 1 || len(before) < 4 {
+		t.Fatalf("%d receivers before, %d after: %v", len(before), len(after), rec.Targets[0].Findings)
+	}
+	return s, before[:len(before)-1], storeDir
+}
+
+func (s *testSite) restore(mode connect.Mode, needed bool, segments ...string) ([]restore.Result, error) {
+	s.t.Helper()
+	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env(), Target: s.target, Needed: needed, Segments: segments})
+}
+
+func (s *testSite) holds() []ledger.Hold {
+	s.t.Helper()
+	holds, err := s.ledger.Holds(s.t.Context(), "ORDERS")
+	s.must(err)
+	return holds
+}
+
+func (s *testSite) countOpenActions() int {
+	s.t.Helper()
+	open, err := s.ledger.OpenIntents(s.t.Context(), "ORDERS")
+	s.must(err)
+	return len(open)
+}
+
+// leaveCrashedRun leaves the leases and open intents of a process that crashed.
+func (s *testSite) leaveCrashedRun(actions ...plugins.Action) {
+	s.t.Helper()
+	for _, task := range []string{"unsaved/receivers", operation.ApplyTask} {
+		lease, err := s.ledger.Claim(s.t.Context(), ledger.Firing{Target: "ORDERS", Task: task, Policy: "unsaved", Run: "died", By: "a test", For: operation.DefaultLeaseDuration})
+		s.must(err)
+		if task == operation.ApplyTask && len(actions) > 0 {
+			s.must(s.ledger.Intend(s.t.Context(), lease, actions))
+		}
+	}
+}

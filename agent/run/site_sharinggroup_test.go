@@ -1,0 +1,277 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/ledger"
+	zosdriver "github.com/mqhk/mqhk/agent/platform/zos"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim"
+	simzos "github.com/mqhk/mqhk/core/sim/zos"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/archive"
+	"github.com/mqhk/mqhk/plugins/cfbackup"
+	"github.com/mqhk/mqhk/plugins/smdsexpand"
+	"github.com/mqhk/mqhk/policies"
+)
+
+const groupPolicies = `
+policy "backup" {
+  task "cfbackup" "structures" {
+    targets  = ["zos/*"]
+    strategy = "conservative"
+  }
+}
+policy "delete" {
+  task "archive" "archives" {
+    targets  = ["zos/*"]
+    strategy = "conservative"
+    allow    = ["delete-archive-logs"]
+  }
+}
+policy "migrate" {
+  task "archive" "archives" {
+    targets  = ["zos/*"]
+    strategy = "fast-startup"
+    allow    = ["migrate-archive-logs"]
+  }
+}
+policy "newest-backup" {
+  task "archive" "archives" {
+    targets  = ["zos/*"]
+    strategy = "aggressive"
+    allow    = ["delete-archive-logs"]
+    config {
+      page_set_generations = 1
+    }
+  }
+}
+policy "one-each" {
+  task "archive" "archives" {
+    targets  = ["zos/*"]
+    strategy = "conservative"
+    allow    = ["delete-archive-logs"]
+    limits {
+      max_deletes = 1
+    }
+  }
+}
+policy "report" {
+  task "smdsexpand" "data-sets" {
+    targets  = ["zos/*"]
+    strategy = "conservative"
+  }
+  task "archive" "archives" {
+    targets  = ["zos/*"]
+    strategy = "conservative"
+  }
+}
+`
+
+// groupSite is a simulated queue-sharing group with a ledger.
+type groupSite struct {
+	*testSite
+	tamper func(*plugins.Plan) // changes the archive plugin's plan
+
+	mu      sync.Mutex
+	queries map[mq.Question]int // sent to the group
+}
+
+// newGroupSite returns a group whose members each have seven archive logs in two
+// copies. Both backups were taken in log 6, and page set recovery may read three
+// earlier logs, so 1 and 2 are unneeded. Archive logs expire after retention days.
+func newGroupSite(t *testing.T, retention int) *groupSite {
+	t.Helper()
+	g := &groupSite{testSite: &testSite{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Question]int{}}
+	testrun.Fixture(t, fmt.Sprint("group ", retention), g.dir, func() {
+		e, err := sim.Create(t.Context(), g.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
+		g.must(err)
+		g.must(e.Add(t.Context(), sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01"}, BackupMember: "QMBK", ActiveLogs: 3, Retention: retention}}))
+		g.must(e.Close(t.Context()))
+		g.switchLogs(5)
+		g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
+	})
+	g.open(func(e *sim.Estate) { g.target = e.Targets()[0] })
+	var err error
+	g.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{})
+	g.must(err)
+	t.Cleanup(func() { _ = g.ledger.Close() })
+	g.notePageSets()
+	g.switchLogs(2)
+	g.run(connect.Plan, "backup") // the first run on a target never applies
+	return g
+}
+
+// console issues commands, ten simulated minutes apart.
+func (g *groupSite) console(commands ...string) {
+	g.t.Helper()
+	g.open(func(e *sim.Estate) {
+		for _, text := range commands {
+			ended, err := e.Console(g.t.Context(), "QSG1", []byte(text))
+			if err != nil || ended.Code != 0 {
+				g.t.Fatalf("%s: %v\n%s", text, err, ended.Out)
+			}
+			_, err = e.Advance(g.t.Context(), 10*time.Minute, nil)
+			g.must(err)
+		}
+	})
+}
+
+func (g *groupSite) switchLogs(n int) {
+	g.t.Helper()
+	g.console(slices.Repeat([]string{"ARCHIVE LOG CMDSCOPE(QM01)\nARCHIVE LOG CMDSCOPE(QMBK)\n"}, n)...)
+}
+
+func (g *groupSite) fault(name, kind string, args ...string) {
+	g.t.Helper()
+	g.open(func(e *sim.Estate) {
+		_, err := e.Fault(g.t.Context(), name, kind, args...)
+		g.must(err)
+	})
+}
+
+func (g *groupSite) facts() (group zos.Group) {
+	g.t.Helper()
+	g.open(func(e *sim.Estate) {
+		var err error
+		group, err = zos.Read(g.t.Context(), statelessEstate{e}, g.target, zos.Structures|zos.Backups|zos.Usage|zos.Archives|zos.BSDS|zos.ArchiveCatalog)
+		g.must(err)
+	})
+	return group
+}
+
+// notePageSets notes a page set backup of every member.
+func (g *groupSite) notePageSets() {
+	g.t.Helper()
+	group := g.facts()
+	for _, m := range group.Members {
+		_, err := g.ledger.AddNote(g.t.Context(), ledger.Note{Target: m.Name, At: group.Observed, Kind: ledger.PageSetBackup, Position: m.Usage.Restart.String(), By: "a test"})
+		g.must(err)
+	}
+}
+
+// catalog returns the archive logs that are catalogued and not migrated.
+func (g *groupSite) catalog() (names []string) {
+	g.t.Helper()
+	for _, m := range g.facts().Members {
+		for _, entry := range m.Archives.NonVSAM {
+			if !entry.Migrated() && strings.Contains(entry.Name, ".A000") {
+				names = append(names, entry.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (g *groupSite) order(mode connect.Mode, names ...string) Order {
+	g.t.Helper()
+	file := filepath.Join(g.t.TempDir(), "site.hcl")
+	g.must(os.WriteFile(file, []byte(groupPolicies), 0o600))
+	configuration, err := policies.Load(policies.Checks{Allow: map[string]policies.Capabilities{
+		archive.Name: defaultAllow[archive.Name], cfbackup.Name: policies.Commands("BACKUP CFSTRUCT"), smdsexpand.Name: policies.Commands("ALTER SMDS"),
+	}}, file)
+	g.must(err)
+	var chosen []policies.Policy
+	for _, name := range names {
+		found, err := configuration.Find(name)
+		g.must(err)
+		chosen = append(chosen, found...)
+	}
+	dial := connect.Hosted(countingDialer{zosdriver.Dial(simconn.NewEstates().Transport(g.dir, "QSG1")), g}, Knowledge{Ledger: g.ledger})
+	g.runs++
+	return Order{
+		ID: fmt.Sprint("run-", g.runs), Host: "here", Policies: chosen, Targets: []mq.Target{g.target}, Ledger: g.ledger,
+		Gate: connect.New(mode, map[string]connect.Dialer{"QSG1": dial}), Plugins: g, Log: slog.New(slog.DiscardHandler), Now: time.Now, Binds: constraintsOrNone(g.constraints),
+		After: func(time.Duration) <-chan time.Time {
+			g.t.Error("the run slept instead of advancing the simulated clock")
+			return time.After(0)
+		},
+	}
+}
+
+func (g *groupSite) run(mode connect.Mode, names ...string) record.Record {
+	g.t.Helper()
+	rec, err := Run(g.t.Context(), g.order(mode, names...))
+	g.must(err)
+	return rec
+}
+
+type countingDialer struct {
+	connect.Dialer
+	site *groupSite
+}
+
+func (d countingDialer) Reader(ctx context.Context) (connect.Reader, error) {
+	reader, err := d.Dialer.Reader(ctx)
+	return countingReader{reader, d.site}, err
+}
+
+type countingReader struct {
+	connect.Reader
+	site *groupSite
+}
+
+func (r countingReader) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	r.site.mu.Lock()
+	r.site.queries[q]++
+	r.site.mu.Unlock()
+	return r.Reader.Ask(ctx, q)
+}
+
+// Start runs the built-in z/OS plugins in this process.
+func (g *groupSite) Start(_ context.Context, name string) (Plugin, error) {
+	switch name {
+	case cfbackup.Name:
+		return groupPlugin{plugin: cfbackup.Plugin{}}, nil
+	case smdsexpand.Name:
+		return groupPlugin{plugin: smdsexpand.Plugin{}}, nil
+	}
+	return groupPlugin{plugin: archive.Plugin{}, tamper: g.tamper}, nil
+}
+
+type groupPlugin struct {
+	journalAdapter // supplies the methods that do not depend on the plugin
+	plugin         interface {
+		plugins.Plugin
+		plugins.Confirmer
+	}
+	tamper func(*plugins.Plan)
+}
+
+func (p groupPlugin) Describe() plugins.Description { return p.plugin.Describe() }
+
+func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.plugin.Plan(ctx, request, testHost{asker, progress})
+	if p.tamper != nil {
+		p.tamper(&plan)
+	}
+	return plan, err
+}
+
+func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
+	return p.plugin.Confirm(ctx, action, testHost{asker, progress})
+}
+
+// countOutcomes counts the actions of a task by outcome.
+func countOutcomes(t record.Target) string {
+	counts := map[string]int{}
+	for _, a := range t.Actions {
+		counts[a.Outcome]++
+	}
+	return strings.TrimPrefix(fmt.Sprint(counts), "map")
+}

@@ -1,0 +1,217 @@
+package run
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/wal"
+)
+
+// disaster is a failure and the recovery from it.
+type disaster struct {
+	name string
+	// inject causes the failure; recover is the command that recovers from it.
+	inject  func(*soakSite, *sim.Estate) error
+	recover string
+	// down is set if the queue manager crashes before the recovery.
+	down bool
+	// reads returns where the recovery actually starts reading.
+	reads func(groundTruth) wal.LSN
+	// predicted selects the run's prediction for this recovery.
+	predicted func(record.Outlook) record.Readiness
+}
+
+// disasters has one entry for each kind of recovery in an outlook.
+var disasters = []disaster{
+	{
+		name: "crash", down: true,
+		inject:    func(*soakSite, *sim.Estate) error { return nil },
+		recover:   "STRMQM MQMNAME(ORDERS)",
+		reads:     func(t groundTruth) wal.LSN { return t.restart },
+		predicted: func(o record.Outlook) record.Readiness { return o.Restart },
+	},
+	{
+		name:      "every queue is damaged",
+		inject:    damageQueues,
+		recover:   "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)",
+		reads:     func(t groundTruth) wal.LSN { return t.queues },
+		predicted: func(o record.Outlook) record.Readiness { return o.Rebuild },
+	},
+	{
+		name: "crash, and the queue manager object is damaged", down: true,
+		inject: func(n *soakSite, e *sim.Estate) error {
+			_, err := e.Fault(n.t.Context(), "ORDERS", "damage", "*MQM")
+			return err
+		},
+		recover:   "STRMQM MQMNAME(ORDERS)",
+		reads:     func(t groundTruth) wal.LSN { return min(t.restart, t.manager) },
+		predicted: func(o record.Outlook) record.Readiness { return o.StartUpDamage },
+	},
+}
+
+func damageQueues(n *soakSite, e *sim.Estate) error {
+	for _, q := range e.Manager("ORDERS").Queues() {
+		if _, err := e.Fault(n.t.Context(), "ORDERS", "damage", q.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// testDisasters injects each disaster into a copy of the site and recovers from it.
+func (n *soakSite) testDisasters(outlook record.Outlook) {
+	untouched := n.clone()
+	var before map[string][]string
+	untouched.withEstate(func(e *sim.Estate) error { before = untouched.contents(e); return nil })
+	for _, d := range disasters {
+		copied := n.clone()
+		copied.injectAndRecover(d, d.predicted(outlook), before)
+		n.must(copied.ledger.Close())
+		n.must(os.RemoveAll(copied.root))
+	}
+	n.must(untouched.ledger.Close())
+	n.must(os.RemoveAll(untouched.root))
+}
+
+// clone returns a copy of the estate and the store, with an empty ledger.
+func (n *soakSite) clone() *soakSite {
+	c, s := *n, *n.testSite
+	c.testSite = &s
+	var err error
+	c.root, err = os.MkdirTemp(n.root, "copy")
+	n.must(err)
+	c.dir, c.storeDir = filepath.Join(c.root, "estate"), filepath.Join(c.root, "vault")
+	n.must(os.CopyFS(c.dir, os.DirFS(n.dir)))
+	n.must(linkTree(n.storeDir, c.storeDir))
+	c.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: c.storeDir, SameFilesystem: true, Form: store.SaveFile})
+	n.must(err)
+	c.ledger, err = ledger.Open(n.t.Context(), filepath.Join(c.root, "state"), ledger.Options{Clock: n.now})
+	n.must(err)
+	c.chain.all = append([]receiver{}, n.chain.all...)
+	return &c
+}
+
+// linkTree copies a directory, if it exists, using hard links. This is safe because a
+// store never modifies a file in place.
+func linkTree(from, to string) error {
+	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		rel, err := filepath.Rel(from, path)
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir():
+			return os.Mkdir(filepath.Join(to, rel), 0o700)
+		default:
+			return os.Link(path, filepath.Join(to, rel))
+		}
+	})
+}
+
+// injectAndRecover injects a disaster and checks the recovery against the run's
+// prediction and the simulator's internal state.
+func (n *soakSite) injectAndRecover(d disaster, predicted record.Readiness, before map[string][]string) {
+	n.rt.Helper()
+	var actual groundTruth
+	n.withEstate(func(e *sim.Estate) error {
+		if err := d.inject(n, e); err != nil {
+			return err
+		}
+		actual = groundTruthOf(e)
+		if d.down {
+			_, err := e.Fault(n.t.Context(), "ORDERS", "crash")
+			return err
+		}
+		return nil
+	})
+	n.must(n.scan(n.t.Context(), n.dir))
+	missing := n.missing(d.reads(actual))
+	err := n.tryCommand(d.recover)
+	switch {
+	case err == nil && len(missing) > 0:
+		n.rt.Fatalf("%s: recovery succeeded without %s", d.name, receiverNames(missing))
+	case err != nil && len(missing) == 0:
+		n.rt.Fatalf("%s: recovery failed although nothing is missing: %v", d.name, err)
+	case err != nil && !isMissingEntry(err):
+		n.rt.Fatalf("%s: %s are missing, but recovery failed for another reason: %v", d.name, receiverNames(missing), err)
+	case err != nil && predicted.Ready != "restore first":
+		n.rt.Fatalf("%s: predicted %+v, but %s are missing: %v", d.name, predicted, receiverNames(missing), err)
+	}
+	if err != nil {
+		n.tally.add("recoveries after a restore", 1)
+		n.restorePredicted(d, predicted)
+		if err := n.tryCommand(d.recover); err != nil {
+			n.rt.Fatalf("%s: predicted %+v; missing were %s; after restoring %s to %s: %v", d.name, predicted, receiverNames(missing), predicted.First, predicted.Last, err)
+		}
+	} else {
+		n.tally.add("recoveries at once", 1)
+	}
+	n.withEstate(func(e *sim.Estate) error {
+		if diff := cmp.Diff(before, n.contents(e)); diff != "" {
+			n.rt.Fatalf("%s: messages before (-) and after (+):\n%s", d.name, diff)
+		}
+		return nil
+	})
+}
+
+// restorePredicted restores exactly the range that the prediction names.
+func (n *soakSite) restorePredicted(d disaster, predicted record.Readiness) {
+	n.rt.Helper()
+	list, err := restore.Run(n.t.Context(), restore.Options{
+		Env: n.options(connect.Apply, n.policy).Env(), Target: n.target, Segments: []string{predicted.First + ".." + predicted.Last},
+	})
+	if err != nil {
+		n.rt.Fatalf("%s: restoring %s to %s: %v", d.name, predicted.First, predicted.Last, err)
+	}
+	n.tally.add("restored", countRestored(n.rt, list))
+}
+
+// tryCommand runs a CL command and returns its error.
+func (n *soakSite) tryCommand(command string) (err error) {
+	n.withEstate(func(e *sim.Estate) error {
+		_, err = e.CL(n.t.Context(), "ORDERS", e.Job(), command)
+		return nil
+	})
+	return err
+}
+
+// contents backs out open units of work, as a restart would, and returns the persistent
+// messages of each queue.
+func (n *soakSite) contents(e *sim.Estate) map[string][]string {
+	m := e.Manager("ORDERS")
+	all := map[string][]string{}
+	for _, unit := range m.Engine().Units() {
+		if !unit.Prepared {
+			u, err := m.Unit(unit.ID)
+			n.must(err)
+			n.must(u.Backout(n.t.Context()))
+		}
+	}
+	for _, q := range m.Queues() {
+		all[q.Name] = []string{}
+		n.must(m.Browse(q.Name, func(msg engine.Message) bool {
+			if msg.Persistent {
+				all[q.Name] = append(all[q.Name], string(msg.Body))
+			}
+			return true
+		}))
+	}
+	return all
+}
