@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
-
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -30,7 +29,7 @@ type Head struct {
 	Sum  string
 }
 
-// headFileName is the location of the head file.
+// headFile is the location of the head file.
 type headFile struct {
 	files fsys.FS
 	name  string
@@ -66,7 +65,7 @@ func parseHead(text []byte) (Head, error) {
 
 func (h Head) encode() []byte { return fmt.Appendf(nil, "%s\n%d %s\n", headMagic, h.Rows, h.Sum) }
 
-func (e chainTip) head() Head { return Head{e.Seq, hex.EncodeToString(e.Sum)} }
+func (t chainTip) head() Head { return Head{t.Seq, hex.EncodeToString(t.Sum)} }
 
 // ensure writes the head file of a new ledger. It runs on every open, because the process
 // that created the ledger may have crashed before writing it.
@@ -78,11 +77,11 @@ func (h headFile) ensure(ctx context.Context, l *Ledger) error {
 	if err != nil {
 		return err
 	}
-	return l.withWriteLock(ctx, func(e chainTip, _ querier) error {
-		if e.Seq > 1 {
+	return l.withWriteLock(ctx, func(tip chainTip, _ querier) error {
+		if tip.Seq > 1 {
 			return nil
 		}
-		return fsys.Replace(h.files, h.name, e.head().encode())
+		return fsys.Replace(h.files, h.name, tip.head().encode())
 	})
 }
 
@@ -93,15 +92,15 @@ func (h headFile) ensure(ctx context.Context, l *Ledger) error {
 // The head is written only after the rows are durable, so a crash can leave it behind the
 // log but never ahead. The write lock keeps it from moving backwards.
 func (l *Ledger) updateHead(ctx context.Context) error {
-	err := l.withWriteLock(ctx, func(e chainTip, q querier) error {
+	err := l.withWriteLock(ctx, func(tip chainTip, q querier) error {
 		recorded, ok, err := l.head.read()
 		if err != nil {
 			return err
 		}
-		if err := checkHead(ctx, q, e, recorded, ok); err != nil {
+		if err := checkHead(ctx, q, tip, recorded, ok); err != nil {
 			return err
 		}
-		return fsys.Replace(l.head.files, l.head.name, e.head().encode())
+		return fsys.Replace(l.head.files, l.head.name, tip.head().encode())
 	})
 	if err != nil {
 		return fmt.Errorf("updating the head file: %w", err)
@@ -111,15 +110,15 @@ func (l *Ledger) updateHead(ctx context.Context) error {
 
 // checkHead checks that the recorded head is a row of the audit log. ok is false if there
 // is no head file.
-func checkHead(ctx context.Context, q querier, e chainTip, recorded Head, ok bool) error {
+func checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, ok bool) error {
 	if !ok {
-		if e.Seq > 1 {
-			return &Broken{Row: e.Seq, Detail: "the head file is missing; a ledger that was moved or restored must be accepted once"}
+		if tip.Seq > 1 {
+			return &Broken{Row: tip.Seq, Detail: "the head file is missing; a ledger that was moved or restored must be accepted once"}
 		}
 		return nil
 	}
-	if recorded.Rows > e.Seq {
-		return &Broken{Row: e.Seq + 1, Detail: fmt.Sprintf("the rows from here to %d are missing", recorded.Rows)}
+	if recorded.Rows > tip.Seq {
+		return &Broken{Row: tip.Seq + 1, Detail: fmt.Sprintf("the rows from here to %d are missing", recorded.Rows)}
 	}
 	var sum []byte
 	if err := q.QueryRowContext(ctx, "SELECT sum FROM trail WHERE seq = ?", recorded.Rows).Scan(&sum); err != nil {
@@ -145,11 +144,11 @@ func (l *Ledger) withWriteLock(ctx context.Context, fn func(chainTip, querier) e
 		return sqlite.Classify(err)
 	}
 	defer rollback(tx)
-	e, err := readTip(ctx, tx)
+	tip, err := readTip(ctx, tx)
 	if err != nil {
 		return err
 	}
-	return fn(e, tx)
+	return fn(tip, tx)
 }
 
 // Accept makes the current end of the audit log the head, and records who did so and why.
@@ -173,8 +172,8 @@ func (l *Ledger) Accept(ctx context.Context, by, reason string) error {
 	if err != nil {
 		return err
 	}
-	return l.withWriteLock(ctx, func(e chainTip, _ querier) error {
-		return fsys.Replace(l.head.files, l.head.name, e.head().encode())
+	return l.withWriteLock(ctx, func(tip chainTip, _ querier) error {
+		return fsys.Replace(l.head.files, l.head.name, tip.head().encode())
 	})
 }
 

@@ -43,8 +43,8 @@ func intentSeq(id int64) int64 { return id / MaxBatch }
 // manager or a single other action. It returns ErrLeaseLost if the lease is no longer
 // valid.
 func (l *Ledger) Intend /*rename:Intend:RecordIntent*/ (ctx context.Context, lease *Lease, actions []plugins.Action) error {
-	f := lease.run
-	op := fmt.Sprintf("recording the intent of %s, %d actions", f, len(actions))
+	run := lease.run
+	op := fmt.Sprintf("recording the intent of %s, %d actions", run, len(actions))
 	if err := checkBatch(actions); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
@@ -56,7 +56,7 @@ func (l *Ledger) Intend /*rename:Intend:RecordIntent*/ (ctx context.Context, lea
 		if err := lease.fence(w.ctx, w.tx, true); err != nil {
 			return err
 		}
-		seq, err := w.appendJSON(row{Kind: kindIntent, Target: f.Target, Task: f.Task, Run: f.Run}, body)
+		seq, err := w.appendJSON(row{Kind: kindIntent, Target: run.Target, Task: run.Task, Run: run.Run}, body)
 		if err != nil {
 			return err
 		}
@@ -75,17 +75,17 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action)
 	if err != nil {
 		return err
 	}
-	f, first := lease.run, intentID(seq, 0)
+	run, first := lease.run, intentID(seq, 0)
 	added, err := w.exec(`INSERT INTO open_intent (id, target, task, epoch, action, state)
 		SELECT ? + key, ?, ?, ?, value, '' FROM json_each(?) WHERE true
-		ON CONFLICT (target, task, epoch, action) DO NOTHING`, first, f.Target, f.Task, lease.epoch, string(list))
+		ON CONFLICT (target, task, epoch, action) DO NOTHING`, first, run.Target, run.Task, lease.epoch, string(list))
 	if err != nil || added == int64(len(actions)) {
 		return err
 	}
 	var duplicate string
 	err = w.tx.QueryRowContext(w.ctx, `SELECT action FROM open_intent
 		WHERE target = ? AND task = ? AND epoch = ? AND id < ? AND action IN (SELECT value FROM json_each(?)) ORDER BY id`,
-		f.Target, f.Task, lease.epoch, first, string(list)).Scan(&duplicate)
+		run.Target, run.Task, lease.epoch, first, string(list)).Scan(&duplicate)
 	if err != nil {
 		return err
 	}

@@ -136,22 +136,22 @@ func (lease *Lease) release(ctx context.Context, outcome string, completed bool)
 	if err := validateField("outcome", outcome, true); err != nil {
 		return err
 	}
-	f := lease.run
-	return lease.ledger.update(ctx, "releasing the lease of "+f.String(), func(w *writeTx) error {
+	run := lease.run
+	return lease.ledger.update(ctx, "releasing the lease of "+run.String(), func(w *writeTx) error {
 		if err := lease.fence(w.ctx, w.tx, false); err != nil {
 			return err
 		}
-		if _, err := w.exec("UPDATE lease SET holder = '', until = 0 WHERE target = ? AND task = ?", f.Target, f.Task); err != nil {
+		if _, err := w.exec("UPDATE lease SET holder = '', until = 0 WHERE target = ? AND task = ?", run.Target, run.Task); err != nil {
 			return err
 		}
 		if completed {
 			if _, err := w.exec("UPDATE firing SET state = ?, outcome = ? WHERE target = ? AND task = ? AND key = ?",
-				FiringDone, outcome, f.Target, f.Task, f.Key); err != nil {
+				FiringDone, outcome, run.Target, run.Task, run.Key); err != nil {
 				return err
 			}
 		}
-		_, err := w.appendJSON(row{Kind: kindRelease, Target: f.Target, Task: f.Task, Run: f.Run},
-			releaseBody{Key: f.Key, Epoch: lease.epoch, Outcome: outcome, Abandoned: !completed})
+		_, err := w.appendJSON(row{Kind: kindRelease, Target: run.Target, Task: run.Task, Run: run.Run},
+			releaseBody{Key: run.Key, Epoch: lease.epoch, Outcome: outcome, Abandoned: !completed})
 		return err
 	})
 }

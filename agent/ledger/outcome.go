@@ -156,8 +156,8 @@ func isLive(ctx context.Context, q querier, target, task string, epoch int64, no
 
 // writeOutcomes records the n outcomes that resolve returns.
 func (l *Ledger) writeOutcomes(ctx context.Context, lease *Lease, n int, resolve func(*writeTx) ([]outcome, error)) error {
-	f := lease.run
-	return l.update(ctx, fmt.Sprintf("recording %d outcomes of %s", n, f), func(w *writeTx) error {
+	run := lease.run
+	return l.update(ctx, fmt.Sprintf("recording %d outcomes of %s", n, run), func(w *writeTx) error {
 		if err := lease.fence(w.ctx, w.tx, false); err != nil {
 			return err
 		}
@@ -168,7 +168,7 @@ func (l *Ledger) writeOutcomes(ctx context.Context, lease *Lease, n int, resolve
 		if err := w.indexOutcomes(outcomes); err != nil {
 			return err
 		}
-		_, err = w.appendJSON(row{Kind: kindOutcome, Target: f.Target, Task: f.Task, Run: f.Run}, outcomeBody{lease.epoch, outcomes})
+		_, err = w.appendJSON(row{Kind: kindOutcome, Target: run.Target, Task: run.Task, Run: run.Run}, outcomeBody{lease.epoch, outcomes})
 		return err
 	})
 }

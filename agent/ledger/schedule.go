@@ -23,21 +23,21 @@ type Firing /*rename:Firing:ScheduledRun*/ struct {
 }
 
 // String returns "TASK on TARGET".
-func (f Firing) String() string { return f.Task + " on " + f.Target }
+func (run Firing) String() string { return run.Task + " on " + run.Target }
 
-func (f Firing) validate() error {
-	for name, value := range map[string]string{"target": f.Target, "task": f.Task, "by": f.By} {
+func (run Firing) validate() error {
+	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "by": run.By} {
 		if err := validateField(name, value, true); err != nil {
 			return err
 		}
 	}
-	for name, value := range map[string]string{"policy": f.Policy, "key": f.Key, "run": f.Run} {
+	for name, value := range map[string]string{"policy": run.Policy, "key": run.Key, "run": run.Run} {
 		if err := validateField(name, value, false); err != nil {
 			return err
 		}
 	}
-	if f.For <= 0 {
-		return fmt.Errorf("the lease duration for %s must be positive, not %s", f, f.For)
+	if run.For <= 0 {
+		return fmt.Errorf("the lease duration for %s must be positive, not %s", run, run.For)
 	}
 	return nil
 }
@@ -47,20 +47,20 @@ func (f Firing) validate() error {
 //
 // An unfinished run can be claimed again once its lease expires. The caller must then
 // reconcile [Ledger.OpenIntents] first, so that no action is repeated blindly.
-func (l *Ledger) Claim(ctx context.Context, f Firing) (*Lease, error) {
-	if err := f.validate(); err != nil {
+func (l *Ledger) Claim(ctx context.Context, run Firing) (*Lease, error) {
+	if err := run.validate(); err != nil {
 		return nil, fmt.Errorf("claiming: %w", err)
 	}
-	lease := &Lease{ledger: l, run: f, attempt: 1}
-	err := l.update(ctx, "claiming "+f.String(), func(w *writeTx) error {
+	lease := &Lease{ledger: l, run: run, attempt: 1}
+	err := l.update(ctx, "claiming "+run.String(), func(w *writeTx) error {
 		if err := w.startAttempt(lease); err != nil {
 			return err
 		}
 		if err := w.acquireLease(lease); err != nil {
 			return err
 		}
-		_, err := w.appendJSON(row{Kind: kindClaim, Target: f.Target, Task: f.Task, Run: f.Run}, claimBody{
-			Policy: f.Policy, Key: f.Key, By: f.By, Epoch: lease.epoch, Until: lease.until.UTC().Format(time.RFC3339Nano),
+		_, err := w.appendJSON(row{Kind: kindClaim, Target: run.Target, Task: run.Task, Run: run.Run}, claimBody{
+			Policy: run.Policy, Key: run.Key, By: run.By, Epoch: lease.epoch, Until: lease.until.UTC().Format(time.RFC3339Nano),
 		})
 		return err
 	})
@@ -80,43 +80,43 @@ type claimBody struct {
 
 // startAttempt marks the scheduled run as running, unless it has completed.
 func (w *writeTx) startAttempt(lease *Lease) error {
-	f := lease.run
-	if f.Key == "" {
+	run := lease.run
+	if run.Key == "" {
 		return nil
 	}
 	var state, outcome string
 	var attempts int
 	err := w.tx.QueryRowContext(w.ctx, "SELECT state, outcome, attempts FROM firing WHERE target = ? AND task = ? AND key = ?",
-		f.Target, f.Task, f.Key).Scan(&state, &outcome, &attempts)
+		run.Target, run.Task, run.Key).Scan(&state, &outcome, &attempts)
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
 		return err
 	case state == FiringDone:
-		return fmt.Errorf("%w: %s: %s", ErrFired, f.Key, outcome)
+		return fmt.Errorf("%w: %s: %s", ErrFired, run.Key, outcome)
 	}
 	lease.attempt = attempts + 1
 	_, err = w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, ?, ?, '')
 		ON CONFLICT DO UPDATE SET policy = excluded.policy, at = excluded.at, attempts = excluded.attempts, state = excluded.state, outcome = ''`,
-		f.Target, f.Task, f.Key, f.Policy, toNanos(w.now), lease.attempt, FiringRunning)
+		run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), lease.attempt, FiringRunning)
 	return err
 }
 
 // acquireLease starts a new epoch, unless the lease is held.
 func (w *writeTx) acquireLease(lease *Lease) error {
-	f := lease.run
+	run := lease.run
 	var holder string
 	var epoch, until int64
-	err := w.tx.QueryRowContext(w.ctx, "SELECT epoch, holder, until FROM lease WHERE target = ? AND task = ?", f.Target, f.Task).Scan(&epoch, &holder, &until)
+	err := w.tx.QueryRowContext(w.ctx, "SELECT epoch, holder, until FROM lease WHERE target = ? AND task = ?", run.Target, run.Task).Scan(&epoch, &holder, &until)
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
 		return err
 	case holder != "" && until > w.now.UnixNano():
 		return &Held{By: holder, Until: fromNanos(until)}
 	}
-	lease.epoch, lease.until = epoch+1, w.now.Add(f.For)
+	lease.epoch, lease.until = epoch+1, w.now.Add(run.For)
 	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until) VALUES (?, ?, ?, ?, ?)
 		ON CONFLICT DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
-		f.Target, f.Task, lease.epoch, f.By, toNanos(lease.until))
+		run.Target, run.Task, lease.epoch, run.By, toNanos(lease.until))
 	return err
 }
 
@@ -138,20 +138,20 @@ type Fired /*rename:Fired:ScheduledRunStatus*/ struct {
 
 // RecordMissed records that a scheduled run did not take place. It leaves an existing
 // entry unchanged, because several agents may detect the same miss.
-func (l *Ledger) Missed /*rename:Missed:RecordMissed*/ (ctx context.Context, f Firing, reason string) error {
-	for name, value := range map[string]string{"target": f.Target, "task": f.Task, "key": f.Key, "why": reason} {
+func (l *Ledger) Missed /*rename:Missed:RecordMissed*/ (ctx context.Context, run Firing, reason string) error {
+	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "key": run.Key, "why": reason} {
 		if err := validateField(name, value, true); err != nil {
-			return fmt.Errorf("recording a missed run of %s: %w", f, err)
+			return fmt.Errorf("recording a missed run of %s: %w", run, err)
 		}
 	}
-	return l.update(ctx, "recording a missed run of "+f.String(), func(w *writeTx) error {
+	return l.update(ctx, "recording a missed run of "+run.String(), func(w *writeTx) error {
 		added, err := w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, 0, ?, ?)
-			ON CONFLICT DO NOTHING`, f.Target, f.Task, f.Key, f.Policy, toNanos(w.now), FiringMissed, reason)
+			ON CONFLICT DO NOTHING`, run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), FiringMissed, reason)
 		if err != nil || added == 0 {
 			return err
 		}
-		_, err = w.appendJSON(row{Kind: kindMissed, Target: f.Target, Task: f.Task},
-			map[string]string{"policy": f.Policy, "key": f.Key, "why": reason})
+		_, err = w.appendJSON(row{Kind: kindMissed, Target: run.Target, Task: run.Task},
+			map[string]string{"policy": run.Policy, "key": run.Key, "why": reason})
 		return err
 	})
 }
@@ -163,11 +163,11 @@ func (l *Ledger) Firings /*rename:Firings:ScheduledRuns*/ (ctx context.Context, 
 		limit = -1
 	}
 	scan := func(rows *sql.Rows) (Fired, error) {
-		var f Fired
+		var status Fired
 		var at int64
-		err := rows.Scan(&f.Target, &f.Task, &f.Policy, &f.Key, &at, &f.Attempts, &f.State, &f.Outcome)
-		f.At = fromNanos(at)
-		return f, err
+		err := rows.Scan(&status.Target, &status.Task, &status.Policy, &status.Key, &at, &status.Attempts, &status.State, &status.Outcome)
+		status.At = fromNanos(at)
+		return status, err
 	}
 	list, err := queryAll(ctx, l.db, scan, `SELECT target, task, policy, key, at, attempts, state, outcome FROM firing
 		WHERE target = ? AND task = ? ORDER BY at DESC, key DESC LIMIT ?`, target, task, limit)

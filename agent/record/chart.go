@@ -52,9 +52,8 @@ type Span struct {
 
 // TimelinePoint is one segment in a timeline.
 type Dot /*rename:Dot:TimelinePoint*/ struct {
-	Name string `json:"name"`
-	// when the segment was opened
-	At      string `json:"at"`
+	Name    string `json:"name"`
+	At      string `json:"at"` // when the segment was opened
 	Verdict string `json:"verdict"`
 	State   string `json:"state"`
 }

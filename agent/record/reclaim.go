@@ -14,21 +14,19 @@ type Need /*rename:Need:Reclaim*/ struct {
 // ReclaimStep describes the segments that one step frees in addition to the earlier
 // steps.
 type NeedStep /*rename:NeedStep:ReclaimStep*/ struct {
-	Cost                                 string              `json:"cost"` // what is given up: nothing, strategy, limits, min-age, keep-newest, margin, unsaved, rebuild or restart
-	Why/*rename:Why:Explanation*/ string        `json:"why"` // Cost as a sentence
-	// oldest segment
-	First string `json:"first"`
-	// newest segment
-	Last                                string               `json:"last"`
-	Segments                            int                  `json:"segments"`
-	Save                                int                  `json:"save"` // how many of Segments must be archived first
-	Bytes                               int64                `json:"bytes"`
-	TotalBytes                          int64                `json:"total_bytes"`       // including earlier steps
-	Enough                              int                  `json:"enough"`            // how many of the oldest Segments meet the request; 0 if all do not, or earlier steps do
-	Store                               string               `json:"store,omitempty"`   // the task's store, if segments must be archived
-	Missing                             []string             `json:"missing,omitempty"` // unmet prerequisites
-	Do/*rename:Do:Instructions*/ string          `json:"do"` // policy change and command for this step
-	Outlook                             Outlook              `json:"outlook"` // after this and all earlier steps
+	Cost                                 string                `json:"cost"` // what is given up: nothing, strategy, limits, min-age, keep-newest, margin, unsaved, rebuild or restart
+	Why/*rename:Why:Explanation*/ string          `json:"why"` // Cost as a sentence
+	First                                string                `json:"first"` // oldest segment
+	Last                                 string                `json:"last"`  // newest segment
+	Segments                             int                   `json:"segments"`
+	Save                                 int                   `json:"save"` // how many of Segments must be archived first
+	Bytes                                int64                 `json:"bytes"`
+	TotalBytes                           int64                 `json:"total_bytes"`       // including earlier steps
+	Enough                               int                   `json:"enough"`            // how many of the oldest Segments meet the request; 0 if all do not, or earlier steps do
+	Store                                string                `json:"store,omitempty"`   // the task's store, if segments must be archived
+	Missing                              []string              `json:"missing,omitempty"` // unmet prerequisites
+	Do/*rename:Do:Instructions*/ string           `json:"do"`  // policy change and command for this step
+	Outlook                              Outlook               `json:"outlook"` // after this and all earlier steps
 }
 
 // RetainedGroup describes the segments that no step frees, for one reason.

@@ -54,49 +54,42 @@ type Skipped struct {
 type Plugin struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
-	// of the executable
-	SHA256 string `json:"sha256"`
+	SHA256  string `json:"sha256"` // of the executable
 }
 
 // Target is the result of one task of one policy on one target. With several policies, a
 // target appears once for each, based on the same observation.
 type Target struct {
-	Name string `json:"name"`
-	// ibmi, multiplatforms or zos
-	Platform string `json:"platform"`
-	Windows  bool   `json:"windows,omitempty"` // commands are for PowerShell
-	Policy   string `json:"policy"`
-	// digest of the policy text
-	PolicyDigest string   `json:"policy_digest"`
-	Task         string   `json:"task"`
-	Plugin       string   `json:"plugin"`
-	Strategy     string   `json:"strategy"`
-	Allow        []string `json:"allow,omitempty"`   // the task's allow list, if it is not the default
-	Observed     string   `json:"observed"`          // observation time, by the target's clock
-	Error        string   `json:"error,omitempty"`   // why planning or applying stopped
-	Failure      string   `json:"failure,omitempty"` // kind of Error: plugin, connection, claimed, plan-refused or other
-	NoLog        bool     `json:"no_log,omitempty"`  // the plan does not cover log segments
-	Recovery     Recovery `json:"recovery"`
-	// oldest first
-	Segments []Segment `json:"segments"`
-	Objects  []Object  `json:"objects"`
-	// in plan order
-	Actions  []Action          `json:"actions"`
-	Findings []finding.Finding `json:"findings"`
-	// queries that got no response
-	Unanswered                                   []string  `json:"unanswered"`
-	Pictures/*rename:Pictures:Charts*/ []Picture           `json:"pictures"`
-	ReadBack                                     *ReadBack                         `json:"read_back,omitempty"` // set after an apply
-	Need/*rename:Need:Reclaim*/ *Need                      `json:"need,omitempty"` // set by plan --need
-	Totals                                       Totals                            `json:"totals"`
+	Name                                         string            `json:"name"`
+	Platform                                     string            `json:"platform"`          // ibmi, multiplatforms or zos
+	Windows                                      bool              `json:"windows,omitempty"` // commands are for PowerShell
+	Policy                                       string            `json:"policy"`
+	PolicyDigest                                 string            `json:"policy_digest"` // digest of the policy text
+	Task                                         string            `json:"task"`
+	Plugin                                       string            `json:"plugin"`
+	Strategy                                     string            `json:"strategy"`
+	Allow                                        []string          `json:"allow,omitempty"`   // the task's allow list, if it is not the default
+	Observed                                     string            `json:"observed"`          // observation time, by the target's clock
+	Error                                        string            `json:"error,omitempty"`   // why planning or applying stopped
+	Failure                                      string            `json:"failure,omitempty"` // kind of Error: plugin, connection, claimed, plan-refused or other
+	NoLog                                        bool              `json:"no_log,omitempty"`  // the plan does not cover log segments
+	Recovery                                     Recovery          `json:"recovery"`
+	Segments                                     []Segment         `json:"segments"` // oldest first
+	Objects                                      []Object          `json:"objects"`
+	Actions                                      []Action          `json:"actions"` // in plan order
+	Findings                                     []finding.Finding `json:"findings"`
+	Unanswered                                   []string          `json:"unanswered"` // queries that got no response
+	Pictures/*rename:Pictures:Charts*/ []Picture                   `json:"pictures"`
+	ReadBack                                     *ReadBack                                 `json:"read_back,omitempty"` // set after an apply
+	Need/*rename:Need:Reclaim*/ *Need                              `json:"need,omitempty"` // set by plan --need
+	Totals                                       Totals                                    `json:"totals"`
 }
 
 // ReadBack is the state of the target after an apply.
 type ReadBack struct {
-	Observed string `json:"observed"` // by the target's clock
-	Segments int    `json:"segments"` // number of segments on the system
-	// their total size
-	Bytes      int64   `json:"bytes"`
+	Observed   string  `json:"observed"`    // by the target's clock
+	Segments   int     `json:"segments"`    // number of segments on the system
+	Bytes      int64   `json:"bytes"`       // their total size
 	Deleted    int     `json:"deleted"`     // segments confirmed as deleted by this run
 	BytesFreed int64   `json:"bytes_freed"` // their total size
 	Outlook    Outlook `json:"outlook"`     // based on the remaining segments
@@ -130,77 +123,58 @@ type Promise /*rename:Promise:Guarantee*/ struct {
 
 // Outlook is the readiness for each recovery scenario once the plan is applied.
 type Outlook struct {
-	// restart after a failure
-	Restart Readiness `json:"restart"`
-	// re-creation of any damaged object
-	Rebuild/*rename:Rebuild:MediaRecovery*/ Readiness `json:"rebuild"`
-	// restart with a damaged object that startup needs
-	StartUpDamage Readiness `json:"start_up_damage"`
+	Restart                                           Readiness                  `json:"restart"` // restart after a failure
+	Rebuild/*rename:Rebuild:MediaRecovery*/ Readiness           `json:"rebuild"` // re-creation of any damaged object
+	StartUpDamage                                     Readiness                  `json:"start_up_damage"` // restart with a damaged object that startup needs
 }
 
 // Readiness counts the segments that a recovery reads, by location.
 type Readiness struct {
-	Ready string `json:"ready"` // at once, restore first, impossible or unknown
-	// total; a lower bound if Missing > 0
-	Needs    int `json:"needs"`
-	OnSystem int `json:"on_system"`
-	// must be restored first
-	InStore int `json:"in_store"`
-	// neither on the system nor in a store
-	Missing int    `json:"missing"`
-	First   string `json:"first,omitempty"` // oldest segment to restore
-	// newest segment to restore
-	Last string `json:"last,omitempty"`
+	Ready    string `json:"ready"` // at once, restore first, impossible or unknown
+	Needs    int    `json:"needs"` // total; a lower bound if Missing > 0
+	OnSystem int    `json:"on_system"`
+	InStore  int    `json:"in_store"`        // must be restored first
+	Missing  int    `json:"missing"`         // neither on the system nor in a store
+	First    string `json:"first,omitempty"` // oldest segment to restore
+	Last     string `json:"last,omitempty"`  // newest segment to restore
 }
 
 // Segment is a receiver, extent or archive log, and the verdict on it.
 type Segment struct {
-	Name string `json:"name"`
-	// IBM i only
-	Library                              string              `json:"library,omitempty"`
+	Name                                 string              `json:"name"`
+	Library                              string              `json:"library,omitempty"` // IBM i only
 	QueueManager                         string              `json:"queue_manager"`
 	Verdict                              string              `json:"verdict"` // keep, archive, delete, archive+delete, hold, archived, lost
 	Reason                               string              `json:"reason"`  // stable code
 	Why/*rename:Why:Explanation*/ string        `json:"why"` // Reason as a sentence
-	// 0 if unknown or not on the system
-	Bytes int64 `json:"bytes"`
-	// current, online, saved, freed, partial, empty, reuse, absent or unknown
-	State  string `json:"state"`
-	Opened string `json:"opened,omitempty"` // time of its first entry, by the target's clock
+	Bytes                                int64               `json:"bytes"`            // 0 if unknown or not on the system
+	State                                string              `json:"state"`            // current, online, saved, freed, partial, empty, reuse, absent or unknown
+	Opened                               string              `json:"opened,omitempty"` // time of its first entry, by the target's clock
 }
 
 // Object is an item in the plan other than a log segment.
 type Object struct {
-	// structure, data-set, queue or member
-	Kind string `json:"kind"`
-	Name string `json:"name"`
-	// queue manager or group
-	Owner string `json:"owner"`
-	// observed values
-	Facts/*rename:Facts:Attributes*/ map[string]string `json:"facts"`
-	// defined by the plugin
-	Verdict string `json:"verdict"`
-	Reason  string `json:"reason"`
+	Kind                                               string                `json:"kind"` // structure, data-set, queue or member
+	Name                                               string                `json:"name"`
+	Owner                                              string                `json:"owner"` // queue manager or group
+	Facts/*rename:Facts:Attributes*/ map[string]string        `json:"facts"` // observed values
+	Verdict                                            string                `json:"verdict"` // defined by the plugin
+	Reason                                             string                `json:"reason"`
 }
 
 // Action is one step of a plan.
 type Action struct {
-	// unique within the plan
-	ID string `json:"id"`
-	// command, archive, mark-archived, delete, alert or custom
-	Kind         string `json:"kind"`
-	Object       string `json:"object"`
-	QueueManager string `json:"queue_manager"`
-	Language     string `json:"language,omitempty"` // of Command: CL, MQSC or CTL
-	// what the agent sends, or its manual equivalent; may be empty
-	Command string   `json:"command"`
-	Prepare []string `json:"prepare,omitempty"` // commands to run first, such as CRTSAVF
-	// IDs of prerequisite actions
-	After   []string `json:"after"`
-	Reason  string   `json:"reason"`
-	Outcome string   `json:"outcome"` // planned, done, failed, unknown, skipped
-	// how the outcome was determined
-	Evidence string `json:"evidence"`
+	ID           string   `json:"id"`   // unique within the plan
+	Kind         string   `json:"kind"` // command, archive, mark-archived, delete, alert or custom
+	Object       string   `json:"object"`
+	QueueManager string   `json:"queue_manager"`
+	Language     string   `json:"language,omitempty"` // of Command: CL, MQSC or CTL
+	Command      string   `json:"command"`            // what the agent sends, or its manual equivalent; may be empty
+	Prepare      []string `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF
+	After        []string `json:"after"`              // IDs of prerequisite actions
+	Reason       string   `json:"reason"`
+	Outcome      string   `json:"outcome"`  // planned, done, failed, unknown, skipped
+	Evidence     string   `json:"evidence"` // how the outcome was determined
 }
 
 // Totals counts segments by verdict.

@@ -270,7 +270,7 @@ const (
 // seekTable lists the frames of a file in order.
 type seekTable []seekTableEntry
 
-// seekEntrySize holds the sizes of one frame, in bytes.
+// seekTableEntry holds the sizes of one frame, in bytes.
 type seekTableEntry struct {
 	compressed uint32
 	plain      uint32

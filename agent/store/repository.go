@@ -230,7 +230,7 @@ func (r *Repository) entry(m Manifest, err error) (Entry, error) {
 	return Entry{m, m.toCopy(r.name, problem == nil), problem}, nil
 }
 
-// parseManifest reads a manifest file and checks that it has the right name. A manifest
+// readManifest reads a manifest file and checks that it has the right name. A manifest
 // copied to another name would otherwise vouch for a different segment.
 func (r *Repository) readManifest(name string) (Manifest, error) {
 	text, err := readManifestFile(r.files, name)
