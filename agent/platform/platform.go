@@ -85,6 +85,10 @@ type Info struct {
 	// TranscriptsOnly is set if real systems are reached only through transcripts.
 	TranscriptsOnly bool
 
+	// RestartPointHint and MediaPointHint tell an operator how to advance the restart
+	// point and the media recovery point.
+	RestartPointHint, MediaPointHint string
+
 	// OptIn maps an action kind to the capability that a task must list before
 	// such actions are run. Without it they are only reported.
 	OptIn map[plugins.Kind]string

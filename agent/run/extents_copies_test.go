@@ -56,7 +56,7 @@ func TestExtentDiffersFromItsCopy(t *testing.T) {
 	by := s.run(connect.Plan, "fast-startup").Run.ID
 	s.storeCopy(s.takeSnapshot(), by, 105, []byte("of another life"))
 	target := s.apply("fast-startup")
-	s.checkRetained(target, 105, "another content of the same segment")
+	s.checkRetained(target, 105, "same segment with different content")
 	if got := s.extentNumbers(); got[0] != 105 {
 		t.Errorf("%v are there", got)
 	}

@@ -24,7 +24,7 @@ func TestEligible(t *testing.T) {
 		{"AMQA000006", []Binding{once}, true, "no recovery needs it"},
 		{"LIBA/AMQA000006", []Binding{once}, true, "no recovery needs it"},
 		{"AMQA000010", []Binding{once}, false, "policy once: is being written"},
-		{"AMQA000008", []Binding{once}, false, "policy once: needed from the "},
+		{"AMQA000008", []Binding{once}, false, "policy once: needed by the "},
 		{"AMQA000006", []Binding{once, nine}, false, "policy nine: one of the 9 newest"},
 		{"AMQA000006", nil, false, "no policy applies to it"},
 		{"AMQA000099", []Binding{once}, false, "it is not in the list of segments"},

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -64,7 +64,7 @@ func (r *runner) addFreeSpaceSteps(j job, p *jobPlan, need *record.Need) {
 	for _, rest := range options.Rest {
 		need.Rest = append(need.Rest, record.NeedRest{
 			Reason: rest.Verdict.Reason, Why: rest.Verdict.Why, First: rest.First.String(), Last: rest.Last.String(),
-			Segments: rest.Segments, Bytes: rest.Bytes, Hint: retainedHint(j.target.Platform, rest),
+			Segments: rest.Segments, Bytes: rest.Bytes, Hint: retainedHint(j.info(), rest),
 		})
 	}
 }
@@ -261,8 +261,7 @@ func changedSettings(from, to recovery.Promise) []string {
 
 // retainedHint suggests what an operator can do about segments that no step frees, or
 // returns "".
-func retainedHint(platform mq.Platform, rest recovery.Rest) string {
-	multiplatforms := platform == mq.Multiplatforms
+func retainedHint(info platform.Info, rest recovery.Rest) string {
 	switch reason := rest.Verdict.Reason; {
 	case reason == string(finding.OnHold):
 		return "see mqhk hold list, and lift the hold with mqhk hold lift ID"
@@ -272,14 +271,10 @@ func retainedHint(platform mq.Platform, rest recovery.Rest) string {
 	case reason == "not-archived":
 		return "archive them and mark them as archived (SET LOG ARCHIVED; mqhk run --apply " +
 			"with a store does both); the queue manager then deletes or reuses them"
-	case reason == "needed-restart" && multiplatforms, reason == "needed-unit-of-work" && multiplatforms:
-		return "see what pins the restart point (DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI, dspmqtrn -a), and end that unit of work"
-	case reason == "needed-media" && multiplatforms, reason == "needed-published" && multiplatforms:
-		return "see what pins the media recovery point (DISPLAY QSTATUS(*) MEDIALOG), and record an image of that (rcdmqimg), which first needs room in the log itself"
 	case reason == "needed-restart", reason == "needed-unit-of-work":
-		return "see what pins the restart point (WRKMQMTRN), and end that unit of work"
+		return info.RestartPointHint
 	case reason == "needed-media", reason == "needed-published":
-		return "record images (RCDMQMIMG), which first need room in the journal itself: they move the media recovery point"
+		return info.MediaPointHint
 	case reason == "needed-replay":
 		return "replay them on the backup queue manager, then run mqhk note replayed"
 	case reason == string(finding.RemoteBehind):

@@ -21,7 +21,13 @@ import (
 type Driver struct{}
 
 // Info describes IBM i.
-func (Driver) Info() platform.Info { return platform.Info{SaveFiles: true, UserProfiles: true} }
+func (Driver) Info() platform.Info {
+	return platform.Info{
+		SaveFiles: true, UserProfiles: true,
+		RestartPointHint: "find the unit of work that pins the restart point (WRKMQMTRN) and end it",
+		MediaPointHint:   "record media images (RCDMQMIMG) to advance the media recovery point; this first needs free space for the journal",
+	}
+}
 
 // Observe reads the queue manager's journal.
 func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {

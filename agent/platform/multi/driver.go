@@ -20,7 +20,13 @@ type Driver struct{}
 
 // Info describes Multiplatforms.
 func (Driver) Info() platform.Info {
-	return platform.Info{MarksArchived: true, RemovesSegments: true, ShortNames: true}
+	return platform.Info{
+		MarksArchived: true, RemovesSegments: true, ShortNames: true,
+		RestartPointHint: "find the unit of work that pins the restart point " +
+			"(DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI, dspmqtrn -a) and end it",
+		MediaPointHint: "find the object that pins the media recovery point (DISPLAY QSTATUS(*) MEDIALOG) " +
+			"and record its media image (rcdmqimg); this first needs free space in the log",
+	}
 }
 
 // Observe reads the queue manager's status and log directory.
