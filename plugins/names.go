@@ -6,42 +6,41 @@ import (
 )
 
 const (
-	// longestName is the length of the longest name of a plugin.
-	longestName = 64
-	// longestVersion is that of the longest version: it stands in one column.
-	longestVersion = 100
+	maxNameLength    = 64
+	maxVersionLength = 100
 )
 
 var (
-	// plainName is what a plugin is named by: it is part of the name of a
-	// file, and there are file systems that know no case and systems that take
-	// what stands behind a dot as a kind of file.
-	plainName      = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`)
-	versionInPrint = regexp.MustCompile(`^[!-~]+$`) //nolint:gocritic // all of ASCII in print
+	// A plugin name is part of a file name. Some file systems ignore case, and some treat
+	// the text after a dot as a file type.
+	namePattern    = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`)
+	versionPattern = regexp.MustCompile(`^[!-~]+$`) //nolint:gocritic // the range is all printable ASCII
 )
 
-// CheckName tells what is wrong with the name of a plugin; empty: nothing.
+// CheckName returns the reason why name is not a valid plugin name, or "" if it is valid.
 func CheckName(name string) string {
 	switch {
 	case name == "":
-		return "a name is not empty"
-	case len(name) > longestName:
-		return fmt.Sprintf("a name has at most %d characters", longestName)
-	case !plainName.MatchString(name):
-		return fmt.Sprintf("%q: a plugin's name has lower-case letters, digits, hyphens and underscores, and begins with a letter", name)
+		return "the name must not be empty"
+	case len(name) > maxNameLength:
+		return fmt.Sprintf("the name must be at most %d characters long", maxNameLength)
+	case !namePattern.MatchString(name):
+		return fmt.Sprintf("%q: a plugin name must start with a letter and contain only "+
+			"lower-case letters, digits, hyphens and underscores", name)
 	}
 	return ""
 }
 
-// CheckVersion tells what is wrong with the version of a plugin; empty: nothing.
+// CheckVersion returns the reason why version is not a valid plugin version, or "" if it
+// is valid.
 func CheckVersion(version string) string {
 	switch {
 	case version == "":
-		return "a version is not empty"
-	case len(version) > longestVersion:
-		return fmt.Sprintf("a version has at most %d characters", longestVersion)
-	case !versionInPrint.MatchString(version):
-		return fmt.Sprintf("%q: a version has no blanks and no characters beyond ASCII", version)
+		return "the version must not be empty"
+	case len(version) > maxVersionLength:
+		return fmt.Sprintf("the version must be at most %d characters long", maxVersionLength)
+	case !versionPattern.MatchString(version):
+		return fmt.Sprintf("%q: a version must be printable ASCII without spaces", version)
 	}
 	return ""
 }

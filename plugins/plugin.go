@@ -1,9 +1,8 @@
-// Package plugins says what a plugin is: pure values and a few small
-// interfaces. It is all that an author needs beside plugins/serve.
+// Package plugins defines the interfaces and values that an mqhk plugin uses. A plugin
+// implements [Plugin] and passes it to package serve.
 //
-// A plugin looks at a target through [Host], decides, and returns a [Plan]:
-// findings and ordered actions. It has no hands; the host performs the
-// actions, and performs none in a dry run.
+// A plugin queries a target through [Host] and returns a [Plan] of findings and ordered
+// actions. Planning is read-only: the host runs the actions, and runs none in a dry run.
 package plugins
 
 import (
@@ -17,159 +16,168 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Plugin is what every plugin implements. Beside it a plugin may implement
+// Plugin is the interface that every plugin implements. A plugin may also implement
 // [Checker], [Confirmer] and [Performer].
 type Plugin interface {
+	// Describe returns the same description on every call.
 	Describe() Description
-	// Plan looks at the target and says what should be done. It changes
-	// nothing and can't: all it has is host. It is called concurrently for
-	// different targets.
+	// Plan queries request.Target through host and returns findings and actions. It must
+	// not change anything, must return the same plan for the same responses, and must
+	// return promptly when ctx is done. It is called concurrently for different targets.
+	// An error fails the task on this target only.
 	Plan(ctx context.Context, request Request, host Host) (Plan, error)
 }
 
-// Checker is implemented by a plugin that checks a task's configuration
-// beyond its schema, without asking any system.
+// Checker is implemented by plugins that validate a task's configuration beyond its
+// schema. Check must not query any system. It returns nil if the configuration is valid.
 type Checker interface {
 	Check(ctx context.Context, request Request) []Complaint
 }
 
-// Confirmer is implemented by a plugin that can tell whether an action that
-// was accepted has really been done.
+// Confirmer is implemented by plugins that can verify that an accepted action has taken
+// effect. Confirm returns [Pending] to be called again after Result.PollAfter.
 type Confirmer interface {
 	Confirm(ctx context.Context, action Action, host Host) (Result, error)
 }
 
-// Performer is implemented by a plugin that performs custom actions itself.
+// Performer is implemented by plugins that run their own actions of kind [KindCustom].
+// Perform is never called in a dry run.
 type Performer interface {
-	Perform(ctx context.Context, action Action, hands Hands) (Result, error)
+	Perform(ctx context.Context, action Action, executor Hands) (Result, error)
 }
 
-// Description is what a plugin says of itself.
+// Description holds a plugin's name, capabilities and configuration schema.
 type Description struct {
-	Name      string // as tasks name it
-	Version   string
+	Name      string // the name that tasks use; see [CheckName]
+	Version   string // see [CheckVersion]
 	Doc       string // one sentence
 	Platforms []mq.Platform
-	Languages []mq.Language // that its questions are in
-	Actions   []Kind        // that its plans may hold
-	Schema    schema.Schema // of a task's config block
+	Languages []mq.Language // the host refuses queries in other languages
+	Actions   []Kind        // the host rejects a plan with other kinds of action
+	Schema    schema.Schema // settings of a task's config block
 }
 
-// Host is what a plugin may use while it plans.
+// Host is a plugin's read-only access to the target and the agent. It is safe for
+// concurrent use and valid only during the call that received it. The host refuses any
+// query that is not a display command.
 type Host interface {
 	mq.Asker
-	// Progress shows a person how far it is; total 0 means not known.
-	Progress(done, total int64, what string)
-	// Log gives a logger whose records arrive in the host with their level.
+	// Progress reports progress to the user. A total of 0 means unknown.
+	Progress(done, total int64, label string)
+	// Log returns a logger whose records are forwarded to the agent's log.
 	Log() *slog.Logger
 }
 
-// Hands is what a plugin may use while it performs its own action.
-type Hands interface {
+// Executor extends [Host] for a plugin that performs a custom action.
+type Hands /*rename:Hands:Executor*/ interface {
 	Host
-	// Do sends the action's own command, and no other.
+	// Do sends command, which must equal the Command of the action being performed. Any
+	// other command is refused.
 	Do(ctx context.Context, command Command) (mq.Answer, error)
 }
 
-// Request says what to plan.
+// Request is the input of Plan and Check.
 type Request struct {
 	Run, Task string
 	Round     int // 1 for the first plan of a run
 	Target    mq.Target
-	Config    schema.Value
-	Promise   recovery.Promise
-	Store     string   // the task's store; empty: none
-	Earlier   []Result // of the actions of earlier rounds
+	// validated against Description.Schema, with defaults applied
+	Config schema.Value
+	Promise/*rename:Promise:Retention*/ recovery.Promise
+	Store                                              string // name of the task's store, or empty
+	Earlier/*rename:Earlier:PreviousResults*/ []Result // results of the actions of earlier rounds
 }
 
-// Complaint is what a Checker does not like. Path names the setting; the
-// host adds file, line and column.
-type Complaint struct{ Path, Text string }
+// Diagnostic is a configuration error found by a [Checker]. Path names a setting
+// ("depth", "queues[2]") or a task argument ("store"). The host adds file, line and
+// column.
+type Complaint /*rename:Complaint:Diagnostic*/ struct{ Path, Text string }
 
-// Plan is what should be done with one target, and why.
+// Plan is the outcome of planning for one target.
 type Plan struct {
-	Decision recovery.Decision
-	Objects  []Object
-	Actions  []Action
-	Findings []finding.Finding // those of Decision not repeated
-	Pictures []Picture         // beside those that Decision gives
-	Again    bool              // plan again after the actions
+	Decision                                     recovery.Decision
+	Objects                                      []Object
+	Actions                                      []Action
+	Findings                                     []finding.Finding // in addition to Decision.Findings
+	Pictures/*rename:Pictures:Charts*/ []Picture // in addition to the timelines drawn from Decision
+	Again/*rename:Again:Replan*/ bool            // plan another round after the actions have run
 }
 
-// Object is something beside log pieces that a plan speaks of.
+// Object is an item in a plan other than a log segment.
 type Object struct {
-	Kind    string // structure, data-set, queue, member
-	Name    string
-	Owner   string
-	Facts   map[string]string
+	Kind  string // structure, data-set, queue, member
+	Name  string
+	Owner string
+	Facts/*rename:Facts:Attributes*/ map[string]string
 	Verdict string
 	Reason  string
 }
 
-// Kind says who does what in an action.
+// Kind is the type of an action.
 type Kind string
 
-// The kinds of action. A release of a log piece is a delete or a
-// mark-archived; as a command it is refused.
+// Action kinds. A log segment can be released only by KindDelete or KindMarkArchived; the
+// host refuses a KindCommand that would release one.
 const (
-	KindCommand      Kind = "command"       // a change, sent to a queue manager
+	KindCommand      Kind = "command"       // send a command that changes a queue manager
 	KindArchive      Kind = "archive"       // copy a segment to the store
-	KindMarkArchived Kind = "mark-archived" // tell the queue manager that a segment is saved
-	KindDelete       Kind = "delete"        // let a segment go
-	KindAlert        Kind = "alert"         // tell a person
-	KindCustom       Kind = "custom"        // the plugin's own Perform
+	KindMarkArchived Kind = "mark-archived" // tell the queue manager that a segment is archived
+	KindDelete       Kind = "delete"        // delete a segment
+	KindAlert        Kind = "alert"         // notify the operator
+	KindCustom       Kind = "custom"        // call the plugin's Perform
 )
 
-// Command is a text for a queue manager.
+// Command is a command for a queue manager. The ledger stores it as JSON under these
+// field names.
 type Command struct {
 	Language     mq.Language
 	QueueManager string
 	Text         string
 }
 
-// MostWithin is how long one action may take. What takes longer, waiting for a
-// Confirm included, would hold the claim on a target beyond the next night's run.
-const MostWithin = 24 * time.Hour
+// MaxTimeout is the largest Action.Timeout, including the wait for confirmation. A longer
+// action would hold the target's lease past the next daily run.
+const MostWithin = /*rename:MostWithin:MaxTimeout*/ 24 * time.Hour
 
-// Action is one step of a plan. It starts when all in After are done; if one
-// of them failed, is unknown or was skipped it is skipped.
+// Action is one step of a plan. It starts when all actions in DependsOn are done, and is
+// skipped if any of them failed, was skipped or has an unknown outcome.
 type Action struct {
-	ID           string // unique within the plan; a later round may use it again
-	QueueManager string
-	Kind         Kind
-	Command      Command
-	Object       string             // what it acts on, for people
-	Items        []string           // custom: the things named; command: what a Confirm needs to know; delete: what its statement has to ([ItemMigrated])
-	Segment      recovery.SegmentID // archive, mark-archived, delete
-	Fingerprint  string             // of the segment, as it was planned with
-	Store        string             // archive: where to
-	After        []string           // IDs
-	Within       time.Duration      // how long it may take, at most MostWithin; 0: the host's default
-	Reason       string
+	ID                                            string // unique within the plan; a later round may reuse it
+	QueueManager                                  string
+	Kind                                          Kind
+	Command                                       Command
+	Object                                        string             // display name of the affected object
+	Items                                         []string           // custom: the items to act on; command: data for Confirm; delete: options such as [ItemMigrated]
+	Segment                                       recovery.SegmentID // archive, mark-archived, delete
+	Fingerprint                                   string             // the segment's fingerprint at planning time
+	Store                                         string             // archive: the destination
+	After/*rename:After:DependsOn*/ []string      // IDs of earlier actions
+	Within/*rename:Within:Timeout*/ time.Duration // at most [MaxTimeout]; 0 means the host's default
+	Reason                                        string // shown to the operator
 }
 
-// ItemMigrated in the items of a delete on z/OS says that DFSMShsm has moved the
-// data set: its statement then lets it be deleted without being recalled first.
+// ItemMigrated in the Items of a z/OS delete action means that DFSMShsm has migrated the
+// data set. The generated statement then deletes it without a recall.
 const ItemMigrated = "migrated"
 
-// State says what became of an action.
+// State is the state of an action.
 type State string
 
-// The states of an action.
+// Action states.
 const (
 	Planned State = "planned"
 	Done    State = "done"
 	Failed  State = "failed"
-	Pending State = "pending" // ask again after Result.After
+	Pending State = "pending" // confirm again after Result.PollAfter
 	Retry   State = "retry"   // not done; may be sent again
-	Unknown State = "unknown" // nobody can tell; never sent again blindly
+	Unknown State = "unknown" // may or may not have taken effect; never resent automatically
 	Skipped State = "skipped"
 )
 
-// Result is what became of one action.
+// Result is the outcome of one action.
 type Result struct {
-	Action   string // its ID
-	State    State
-	After    time.Duration // pending: when to ask again
-	Evidence string        // how that is known
+	Action                                        string // the action's ID
+	State                                         State
+	After/*rename:After:PollAfter*/ time.Duration // Pending only: delay before the next Confirm
+	Evidence                                      string // how the state was determined
 }

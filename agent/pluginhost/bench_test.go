@@ -2,16 +2,31 @@ package pluginhost
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	goplugin "github.com/hashicorp/go-plugin"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// BenchmarkStart is launch, mutual TLS, description and stop of one plugin;
-// the running file is hashed once before.
+// BenchmarkStart measures launch, mutual TLS, Describe and stop of one plugin. The
+// executable is hashed only once.
 func BenchmarkStart(b *testing.B) {
 	for b.Loop() {
-		p, err := Start(b.Context(), source("nothing"), Settings{})
+		p, err := Start(b.Context(), fakeSource("nothing"), Settings{})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -21,14 +36,14 @@ func BenchmarkStart(b *testing.B) {
 	}
 }
 
-// BenchmarkHash is what a plugin in a file of its own costs in addition.
+// BenchmarkHash measures the extra cost of a plugin in a separate file.
 func BenchmarkHash(b *testing.B) {
-	running, err := self()
+	running, err := ownBinary()
 	if err != nil {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		opened, err := openBinary(runningFile(running.path), b.TempDir())
+		opened, err := openBinary(executablePath(running.path), b.TempDir())
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -36,30 +51,30 @@ func BenchmarkHash(b *testing.B) {
 	}
 }
 
-// BenchmarkQuestion is one question and its answer over the real process.
-func BenchmarkQuestion(b *testing.B) {
-	p := begin(b, "one question after another", Settings{})
+// BenchmarkQuery measures the round trip of one query from a plugin process.
+func BenchmarkQuery(b *testing.B) {
+	p := startPlugin(b, "one question after another", Settings{})
 	r := request
 	r.Round = b.N
-	asked := 0
-	counting := answers(func(_ context.Context, q mq.Question) (mq.Answer, error) {
-		asked++
+	queries := 0
+	counting := querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+		queries++
 		return mq.Answer{Body: []byte(q.Text)}, nil
 	})
 	b.ResetTimer()
 	if _, err := p.Plan(b.Context(), r, counting, Events{}); err != nil {
 		b.Fatal(err)
 	}
-	if asked != b.N {
-		b.Fatalf("%d questions of %d", asked, b.N)
+	if queries != b.N {
+		b.Fatalf("%d queries, want %d", queries, b.N)
 	}
 }
 
-// BenchmarkInventoryStream is a plan over 100,000 segments with a verdict for
-// each: made by the plugin, sent, read and joined.
+// BenchmarkInventoryStream measures the transfer of a plan with 100,000 segments and
+// verdicts.
 func BenchmarkInventoryStream(b *testing.B) {
-	p := begin(b, "inventory", Settings{})
-	if _, err := p.Plan(b.Context(), request, echo, Events{}); err != nil { // it makes its plan once
+	p := startPlugin(b, "inventory", Settings{})
+	if _, err := p.Plan(b.Context(), request, echo, Events{}); err != nil { // warm up the plugin's cached plan
 		b.Fatal(err)
 	}
 	for b.Loop() {
@@ -68,4 +83,103 @@ func BenchmarkInventoryStream(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// envStarter makes the test binary start builtIns plugins in the given mode and print the
+// elapsed time.
+const envStarter = "MQHK_TEST_STARTER"
+
+// builtIns is the number of plugins built into mqhk.
+const builtIns = 4
+
+// BenchmarkStartBuiltins measures starting and stopping all built-in plugins
+// concurrently, as a run does, including mutual TLS and one SHA-256 of the executable.
+// The test binary is about as large as mqhk.
+//
+// The baseline is go-plugin alone, without TLS, hash, socket directory or sweep. "ratio"
+// compares with sequential baseline starts and "ratio-concurrent" with concurrent ones.
+// Both use the median of 21 interleaved samples, each in a new process.
+func BenchmarkStartBuiltins(b *testing.B) {
+	measure := func(mode string) time.Duration {
+		cmd := exec.Command(os.Args[0])
+		cmd.Env = append(os.Environ(), envStarter+"="+mode)
+		out, err := cmd.Output()
+		if err != nil {
+			b.Fatalf("%s: %v: %s", mode, err, out)
+		}
+		nanos, err := strconv.ParseInt(strings.TrimSpace(string(out)), 10, 64)
+		if err != nil {
+			b.Fatalf("%s: %s", mode, out)
+		}
+		return time.Duration(nanos)
+	}
+	modes := []string{"host", "bare", "bare concurrent"}
+	for b.Loop() {
+		const pairs = 21
+		all := make(map[string][]time.Duration)
+		for range pairs {
+			for _, mode := range modes {
+				all[mode] = append(all[mode], measure(mode))
+			}
+		}
+		median := func(mode string) float64 {
+			slices.Sort(all[mode])
+			return float64(all[mode][pairs/2].Microseconds()) / 1000
+		}
+		b.ReportMetric(median("host"), "host-ms")
+		b.ReportMetric(median("bare"), "bare-ms")
+		b.ReportMetric(median("host")/median("bare"), "ratio")
+		b.ReportMetric(median("host")/median("bare concurrent"), "ratio-concurrent")
+	}
+}
+
+// startAll starts and stops the plugins and prints the elapsed nanoseconds.
+func startAll(mode string) error {
+	startOne := startBare
+	if mode == "host" {
+		startOne = startWithHost
+	}
+	failures := make([]error, builtIns)
+	var group sync.WaitGroup
+	start := time.Now()
+	for i := range failures {
+		group.Go(func() { failures[i] = startOne() })
+		if mode == "bare" {
+			group.Wait()
+		}
+	}
+	group.Wait()
+	fmt.Println(time.Since(start).Nanoseconds())
+	return errors.Join(failures...)
+}
+
+func startWithHost() error {
+	p, err := Start(context.Background(), fakeSource("nothing"), Settings{})
+	if err != nil {
+		return err
+	}
+	return p.Stop()
+}
+
+func startBare() error {
+	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), envPlugin+"=nothing")
+	client := goplugin.NewClient(&goplugin.ClientConfig{
+		HandshakeConfig:  serve.Handshake(),
+		VersionedPlugins: serve.Versions(nil),
+		Cmd:              cmd,
+		AllowedProtocols: []goplugin.Protocol{goplugin.ProtocolGRPC},
+		Logger:           hclog.New(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard}),
+	})
+	defer client.Kill()
+	protocol, err := client.Client()
+	if err != nil {
+		return err
+	}
+	service, err := protocol.Dispense(serve.ServiceName)
+	if err != nil {
+		return err
+	}
+	_, err = service.(wire.PluginClient).Describe(context.Background(), &wire.DescribeRequest{})
+	return err
 }

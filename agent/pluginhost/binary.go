@@ -10,30 +10,31 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+
+	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// binary is an executable that was opened and hashed. On Linux the very bytes
-// that were hashed are run, in a copy that nobody can change (see fixed);
-// elsewhere it is run by its path after a look that the path still leads to it.
+// binary is an executable that has been opened and hashed. On Linux the host runs an
+// immutable copy of the hashed bytes (see sealedCopy). Elsewhere it runs the path, after
+// checking that it still refers to the same file.
 type binary struct {
 	path   string
 	file   *os.File
-	sha256 string // of the running file it may not be there yet
-	shared bool   // with later starts: stays open
+	sha256 string // for the agent's own executable, may be filled in later
+	shared bool   // reused by later starts, so never closed
 }
 
-// self is the running file. It is opened and hashed once: it can't change
-// under the process, and a replaced one on disk is another program. The hash
-// is for the record alone and decides nothing, so it is made while the plugin
-// starts (see SelfHash).
-var self = sync.OnceValues(func() (binary, error) {
+// ownBinary returns the running executable. It is opened only once, because a replacement
+// on disk would be a different program. Its hash is only recorded, not verified, so it is
+// computed while the plugin starts (see SelfHash).
+var ownBinary = sync.OnceValues(func() (binary, error) {
 	path, err := os.Executable()
 	if err != nil {
-		return binary{}, fmt.Errorf("finding the running file: %w", err)
+		return binary{}, fmt.Errorf("locating the running executable: %w", err)
 	}
-	file, err := os.Open(runningFile(path))
+	file, err := os.Open(executablePath(path))
 	if err != nil {
-		return binary{}, fmt.Errorf("opening the running file: %w", err)
+		return binary{}, fmt.Errorf("opening the running executable: %w", err)
 	}
 	return binary{path: path, file: file, shared: true}, nil
 })
@@ -41,24 +42,24 @@ var self = sync.OnceValues(func() (binary, error) {
 // SelfHash returns the SHA-256 of the running executable. Tests that start the
 // executable many times replace it with the known result.
 var SelfHash = sync.OnceValues(func() (string, error) {
-	running, err := self()
+	running, err := ownBinary()
 	if err != nil {
 		return "", err
 	}
-	sum, err := hashOf(running.file)
+	sum, err := hashFile(running.file)
 	if err != nil {
-		return "", fmt.Errorf("reading the running file: %w", err)
+		return "", fmt.Errorf("reading the running executable: %w", err)
 	}
 	return sum, nil
 })
 
-// find opens what the source names, and hashes it before it runs; base is where
-// a copy may lie. Of the running file the hash is made only if the source says
-// what it must be, and there is no copy: while it runs the system lets nobody
-// write to it, and a file that takes its name is another one.
-func find(source Source, base string) (found binary, err error) {
+// openSource opens and hashes the executable of source; tempDir may hold the copy. The
+// agent's own executable is hashed only if source specifies a hash, and is never copied:
+// the system prevents writes to a running executable, and replacing its path does not
+// affect the open file.
+func openSource(source Source, tempDir string) (found binary, err error) {
 	if source.Path == "" {
-		found, err = self()
+		found, err = ownBinary()
 		if err == nil && source.SHA256 != "" {
 			found.sha256, err = SelfHash()
 		}
@@ -68,91 +69,120 @@ func find(source Source, base string) (found binary, err error) {
 	if err != nil {
 		return binary{}, fmt.Errorf("finding %s: %w", source.Path, err)
 	}
-	return openBinary(path, base)
+	return openBinary(path, tempDir)
 }
 
-func openBinary(path, base string) (binary, error) {
+func openBinary(path, tempDir string) (binary, error) {
 	file, err := openFile(path)
 	if err != nil {
 		return binary{}, err
 	}
-	run, err := fixed(file, base)
+	sealed, err := sealedCopy(file, tempDir)
 	if err != nil {
 		_ = file.Close()
-		return binary{}, fmt.Errorf("reading the plugin's file %s: %w", path, err)
+		return binary{}, fmt.Errorf("reading plugin file %s: %w", path, err)
 	}
-	if run != file {
+	if sealed != file {
 		_ = file.Close()
 	}
-	// The hash is that of what runs, made when it could not change any more.
-	sum, err := hashOf(run)
+	// Hash the copy, which is what will run and can no longer change.
+	sum, err := hashFile(sealed)
 	if err != nil {
-		_ = run.Close()
-		return binary{}, fmt.Errorf("reading the plugin's file %s: %w", path, err)
+		_ = sealed.Close()
+		return binary{}, fmt.Errorf("reading plugin file %s: %w", path, err)
 	}
-	return binary{path: path, file: run, sha256: sum}, nil
+	return binary{path: path, file: sealed, sha256: sum}, nil
 }
 
 func openFile(path string) (*os.File, error) {
-	// A pipe that nobody writes to would hold an open for ever.
+	// Without O_NONBLOCK, opening a FIFO that has no writer would block forever.
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return nil, fmt.Errorf("opening the plugin's file: %w", err)
+		return nil, fmt.Errorf("opening plugin file: %w", err)
 	}
 	return file, nil
 }
 
-// largestBinary is how many bytes a plugin's file may have: a sparse one could
-// keep the hash going for days, and the copy is in memory.
-const largestBinary = 1 << 30
+// maxBinarySize limits a plugin file, in bytes. A huge sparse file could take days to
+// hash, and the copy is held in memory.
+const maxBinarySize = 1 << 30
 
-// hashOf reads a regular file to its end.
-func hashOf(file *os.File) (string, error) {
+// hashFile returns the SHA-256 of a regular file in hex.
+func hashFile(file *os.File) (string, error) {
 	hash := sha256.New()
-	if err := readInto(hash, file); err != nil {
+	if err := copyContents(hash, file); err != nil {
 		return "", err
 	}
 	return hex.EncodeToString(hash.Sum(nil)), nil
 }
 
-// readInto gives all that a regular file holds to w.
-func readInto(w io.Writer, file *os.File) error {
+// copyContents copies a regular file of at most maxBinarySize bytes to w.
+func copyContents(w io.Writer, file *os.File) error {
 	info, err := file.Stat()
 	switch {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return errors.New("it is not a regular file")
+		return errors.New("not a regular file")
 	}
-	n, err := io.Copy(w, io.NewSectionReader(file, 0, largestBinary+1))
+	n, err := io.Copy(w, io.NewSectionReader(file, 0, maxBinarySize+1))
 	switch {
 	case err != nil:
 		return err
-	case n > largestBinary:
-		return fmt.Errorf("it has more than %d bytes", int64(largestBinary))
+	case n > maxBinarySize:
+		return fmt.Errorf("file is larger than %d bytes", int64(maxBinarySize))
 	}
 	return nil
 }
 
-// close lets the file go, unless later starts use it.
+// close closes the file unless it is shared.
 func (b binary) close() {
 	if !b.shared && b.file != nil {
 		_ = b.file.Close()
 	}
 }
 
-// unchanged fails when the path no longer leads to the file that was hashed.
-func (b binary) unchanged() error {
+// verifyPath returns an error if the path no longer refers to the hashed file.
+func (b binary) verifyPath() error {
 	opened, err := b.file.Stat()
 	if err != nil {
-		return fmt.Errorf("looking at the plugin's file %s: %w", b.path, err)
+		return fmt.Errorf("checking plugin file %s: %w", b.path, err)
 	}
-	now, err := os.Stat(b.path)
+	current, err := os.Stat(b.path)
 	if err != nil {
-		return fmt.Errorf("looking at the plugin's file again: %w", err)
+		return fmt.Errorf("rechecking plugin file: %w", err)
 	}
-	if !os.SameFile(opened, now) {
-		return fmt.Errorf("the plugin's file %s was replaced after it was checked", b.path)
+	if !os.SameFile(opened, current) {
+		return fmt.Errorf("plugin file %s was replaced after it was verified", b.path)
 	}
 	return nil
+}
+
+// Protocol is the plugin protocol version that this host supports.
+const Protocol = serve.ProtocolVersion
+
+// Hash returns the SHA-256 of a file in lower-case hex, as [Start] compares it with
+// Source.SHA256. It fails without blocking if the file is not a regular file.
+func Hash(path string) (string, error) {
+	file, err := openFile(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	sum, err := hashFile(file)
+	if err != nil {
+		return "", fmt.Errorf("reading plugin file %s: %w", path, err)
+	}
+	return sum, nil
+}
+
+// HashError reports that a plugin file does not have the expected hash.
+type HashError struct {
+	Path string
+	Got  string // the file's SHA-256
+	Want string // Source.SHA256
+}
+
+func (e *HashError) Error() string {
+	return fmt.Sprintf("plugin file %s does not match the lock file: its SHA-256 is %s, expected %s", e.Path, e.Got, e.Want)
 }

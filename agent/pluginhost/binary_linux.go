@@ -9,26 +9,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// fixed copies the file into one that has no name and that nobody can change:
-// who may write the original could give it another content between the hash
-// and the start. The copy is in memory and sealed; where the system does not
-// let such be run (vm.memfd_noexec) it is a nameless file in base.
-func fixed(file *os.File, base string) (*os.File, error) {
-	// A copy may always be run. What counts is the original: its mode, and that
-	// its file system is not mounted noexec.
+// sealedCopy returns an anonymous, immutable copy of file, so that a user with write
+// access to the original cannot change it between hashing and execution. The copy is a
+// sealed memfd or, where those cannot be executed (vm.memfd_noexec), an unnamed file in
+// tempDir.
+func sealedCopy(file *os.File, tempDir string) (*os.File, error) {
+	// The copy is always executable, so check the original's mode and noexec mount
+	// option.
 	path := descriptorPath(int(file.Fd()))
 	if err := unix.Faccessat(unix.AT_FDCWD, path, unix.X_OK, unix.AT_EACCESS); err != nil {
-		return nil, fmt.Errorf("it may not be run: %w", err)
+		return nil, fmt.Errorf("not executable: %w", err)
 	}
-	memory, err := newMemory()
+	memory, err := newMemfd()
 	if err != nil {
-		disk, diskErr := nameless(file, base)
+		disk, diskErr := copyToTmpfile(file, tempDir)
 		if diskErr != nil {
-			return nil, errors.Join(fmt.Errorf("no copy in memory can be run: %w", err), diskErr)
+			return nil, errors.Join(fmt.Errorf("cannot create an executable copy in memory: %w", err), diskErr)
 		}
 		return disk, nil
 	}
-	if err := readInto(memory, file); err != nil {
+	if err := copyContents(memory, file); err != nil {
 		_ = memory.Close()
 		return nil, err
 	}
@@ -40,12 +40,12 @@ func fixed(file *os.File, base string) (*os.File, error) {
 	return memory, nil
 }
 
-// newMemory makes a file in memory that can be sealed and run (memfd_create(2)).
-// A test puts another in its place.
-var newMemory = func() (*os.File, error) {
+// newMemfd creates a sealable, executable file in memory (memfd_create(2)). Tests replace
+// it.
+var newMemfd = func() (*os.File, error) {
 	const name, flags = "mqhk-plugin", unix.MFD_CLOEXEC | unix.MFD_ALLOW_SEALING
 	fd, err := unix.MemfdCreate(name, flags|unix.MFD_EXEC)
-	if errors.Is(err, unix.EINVAL) { // before Linux 6.3, where all can be run
+	if errors.Is(err, unix.EINVAL) { // before Linux 6.3, every memfd is executable
 		fd, err = unix.MemfdCreate(name, flags)
 	}
 	if err != nil {
@@ -54,19 +54,19 @@ var newMemory = func() (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// nameless copies the file into one on disk that never has a name (O_TMPFILE
-// in open(2)). A file that somebody has open to write can't be run, and a child
-// that is just being started has all that is open: none is started meanwhile.
-func nameless(file *os.File, base string) (*os.File, error) {
+// copyToTmpfile copies file to an unnamed file in dir (O_TMPFILE in open(2)). It holds
+// ForkLock because a child forked meanwhile would inherit the writable descriptor, and a
+// file that is open for writing cannot be executed.
+func copyToTmpfile(file *os.File, dir string) (*os.File, error) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	fd, err := unix.Open(base, unix.O_TMPFILE|unix.O_EXCL|unix.O_RDWR|unix.O_CLOEXEC, 0o500)
+	fd, err := unix.Open(dir, unix.O_TMPFILE|unix.O_EXCL|unix.O_RDWR|unix.O_CLOEXEC, 0o500)
 	if err != nil {
-		return nil, &os.PathError{Op: "making a nameless copy in", Path: base, Err: err}
+		return nil, &os.PathError{Op: "creating a temporary copy in", Path: dir, Err: err}
 	}
 	writer := os.NewFile(uintptr(fd), "mqhk-plugin")
 	defer writer.Close()
-	if err := readInto(writer, file); err != nil {
+	if err := copyContents(writer, file); err != nil {
 		return nil, err
 	}
 	return os.Open(descriptorPath(fd))

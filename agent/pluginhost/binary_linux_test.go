@@ -17,20 +17,18 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// onDisk has copies made on disk, as where nothing in memory can be run
-// (vm.memfd_noexec = 2).
-func onDisk(t *testing.T) {
-	usual := newMemory
-	newMemory = func() (*os.File, error) { return nil, os.NewSyscallError("memfd_create", unix.EACCES) }
-	t.Cleanup(func() { newMemory = usual })
+// disableMemfd simulates vm.memfd_noexec = 2, which forces copies onto disk.
+func disableMemfd(t *testing.T) {
+	original := newMemfd
+	newMemfd = func() (*os.File, error) { return nil, os.NewSyscallError("memfd_create", unix.EACCES) }
+	t.Cleanup(func() { newMemfd = original })
 }
 
-// Somebody writes another content into the same file again and again while it
-// is started: each start runs what was locked, or nothing.
+// While the file is rewritten in place, each start must run the locked content or fail.
 func TestFileRewrittenInPlace(t *testing.T) {
 	t.Run("in memory", rewriteInPlace)
 	t.Run("on disk", func(t *testing.T) {
-		onDisk(t)
+		disableMemfd(t)
 		rewriteInPlace(t)
 	})
 }
@@ -38,9 +36,9 @@ func TestFileRewrittenInPlace(t *testing.T) {
 func rewriteInPlace(t *testing.T) {
 	dir := t.TempDir()
 	path, proof := filepath.Join(dir, "plugin"), filepath.Join(dir, "proof")
-	wrong := fmt.Appendf(nil, "#!/bin/sh\n: > %s; exit 5\n", proof)
+	tampered := fmt.Appendf(nil, "#!/bin/sh\n: > %s; exit 5\n", proof)
 	locked := []byte("#!/bin/sh\nexit 4 #")
-	locked = append(locked, bytes.Repeat([]byte("."), len(wrong)-len(locked))...) // one write changes all
+	locked = append(locked, bytes.Repeat([]byte("."), len(tampered)-len(locked))...) // same length, so one write replaces everything
 	if err := os.WriteFile(path, locked, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +46,7 @@ func rewriteInPlace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	write := func(content []byte) { // and closes: what is open to write can't be run
+	write := func(content []byte) { // closes the file, which cannot be executed while open for writing
 		file, err := os.OpenFile(path, os.O_WRONLY, 0)
 		if err != nil {
 			t.Error(err)
@@ -63,9 +61,9 @@ func rewriteInPlace(t *testing.T) {
 	var writing sync.WaitGroup
 	writing.Go(func() {
 		for {
-			write(wrong)
+			write(tampered)
 			write(locked)
-			time.Sleep(200 * time.Microsecond) // or it is hardly ever found locked
+			time.Sleep(200 * time.Microsecond) // give Start a chance to see the locked content
 			select {
 			case <-done:
 				return
@@ -76,10 +74,10 @@ func rewriteInPlace(t *testing.T) {
 	ran, refused := 0, 0
 	for range testrun.Pick(15, 200) {
 		_, err := Start(context.Background(), Source{Name: "stranger", Path: path, SHA256: hash}, Settings{SocketBase: dir})
-		var differs *HashError
+		var hashErr *HashError
 		var failed *StartError
 		switch {
-		case errors.As(err, &differs):
+		case errors.As(err, &hashErr):
 			refused++
 		case errors.As(err, &failed) && failed.Exit == "exit status 4":
 			ran++
@@ -91,13 +89,13 @@ func rewriteInPlace(t *testing.T) {
 	writing.Wait()
 	t.Logf("%d ran, %d were refused", ran, refused)
 	if _, err := os.Stat(proof); err == nil {
-		t.Error("what is not in the lock ran")
+		t.Error("the tampered content was executed")
 	}
 }
 
-// What is written between the hash and the start does not count, and the copy
-// can't be written to.
-func TestCopyIsFixed(t *testing.T) {
+// Writes to the original after hashing do not affect the copy, and the copy cannot be
+// written.
+func TestCopyIsImmutable(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "plugin")
 	first := []byte("#!/bin/sh\nexit 4\n")
 	if err := os.WriteFile(path, first, 0o700); err != nil {
@@ -111,19 +109,19 @@ func TestCopyIsFixed(t *testing.T) {
 	if err := os.WriteFile(path, []byte("#!/bin/sh\nexit 5\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	var now bytes.Buffer
-	if err := readInto(&now, opened.file); err != nil || !bytes.Equal(now.Bytes(), first) {
-		t.Errorf("it holds %q, %v", now.Bytes(), err)
+	var content bytes.Buffer
+	if err := copyContents(&content, opened.file); err != nil || !bytes.Equal(content.Bytes(), first) {
+		t.Errorf("copy contains %q, %v", content.Bytes(), err)
 	}
 	if _, err := opened.file.WriteAt([]byte("x"), 0); !errors.Is(err, unix.EPERM) {
-		t.Errorf("writing to it: %v", err)
+		t.Errorf("writing to the copy: %v", err)
 	}
 	if err := opened.file.Truncate(0); !errors.Is(err, unix.EPERM) {
-		t.Errorf("cutting it: %v", err)
+		t.Errorf("truncating the copy: %v", err)
 	}
 }
 
-// The copy could be run though the file could not.
+// The original must be executable, although its copy always would be.
 func TestNotExecutable(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "plugin")
 	if err := os.WriteFile(path, []byte("#!/bin/sh\nexit 4\n"), 0o600); err != nil {
@@ -135,9 +133,8 @@ func TestNotExecutable(t *testing.T) {
 	}
 }
 
-// Where no copy can be made nothing is run.
-func TestNoCopy(t *testing.T) {
-	onDisk(t)
+func TestOpenFailsWithoutCopy(t *testing.T) {
+	disableMemfd(t)
 	path := filepath.Join(t.TempDir(), "plugin")
 	if err := os.WriteFile(path, []byte("#!/bin/sh\nexit 4\n"), 0o700); err != nil {
 		t.Fatal(err)

@@ -4,6 +4,6 @@ package pluginhost
 
 import "os"
 
-// fixed gives the file itself: no call is used here that would run what was
-// read (docs/limits.md).
-func fixed(file *os.File, _ string) (*os.File, error) { return file, nil }
+// sealedCopy returns file itself, because this platform runs plugins by path (see
+// docs/limits.md).
+func sealedCopy(file *os.File, _ string) (*os.File, error) { return file, nil }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,71 +14,167 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// rowCost is added for each row of a plan to its bytes on the wire: an empty
-// row takes two bytes there, and more in memory.
-const rowCost = 128
-
-// duplex is the host's side of one stream.
-type duplex = grpc.BidiStreamingClient[wire.FromHost, wire.FromPlugin]
-
-// call is one stream: the host has said what to do, answers questions and
-// waits for the result.
-type call struct {
-	process *Process
-	name    string
-	stream  duplex
-	sending sync.Mutex
-	desk    *desk
-	listen  *listener
-	plan    wire.PlanDecoder
-	size    int64 // of the plan so far
-	result  *plugins.Result
+// Check validates a configuration. It returns no diagnostics if the plugin does not
+// implement Check.
+//
+// Check, Plan, Confirm and Perform return a *CrashError, *DeadlineError, *LimitError or
+// *PluginError, ErrStopped, or the context's error.
+func (p *Process) Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error) {
+	if !p.hasCheck {
+		return nil, nil
+	}
+	message, err := wire.EncodeRequest(request)
+	if err != nil {
+		return nil, fmt.Errorf("encoding the Check request for plugin %s: %w", p.source.Name, err)
+	}
+	startTime := time.Now()
+	ctx, cancel := p.callContext(ctx)
+	defer cancel()
+	reply, err := p.service.Check(ctx, &wire.CheckRequest{Request: message})
+	if err = failIfLate(ctx, err); err != nil {
+		return nil, p.callError(ctx, "Check", startTime, err)
+	}
+	return wire.DecodeDiagnostics(reply), nil
 }
 
-// deadline bounds a call by its context, the call limit and the life of the
-// process.
-func (p *Process) deadline(ctx context.Context) (context.Context, context.CancelFunc) {
+// Plan asks the plugin to plan for one target. Queries go to querier, which must honour
+// its context and refuse anything but display commands. Queries in a language that the
+// plugin did not declare are refused before that. A failed query fails the plan only if
+// the plugin returns the error. A plan with an undeclared kind of action is an error.
+func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, events Events) (plugins.Plan, error) {
+	message, err := wire.EncodeRequest(request)
+	if err != nil {
+		return plugins.Plan{}, fmt.Errorf("encoding the Plan request for plugin %s: %w", p.source.Name, err)
+	}
+	c := p.newCall("Plan", querier, events, request.Target.Name)
+	err = c.run(ctx, p.service.Plan, &wire.Start{Request: message}, wire.EncodeResults(request.Earlier))
+	if err != nil {
+		return plugins.Plan{}, err
+	}
+	plan, err := c.plan.Plan()
+	if err != nil {
+		return plugins.Plan{}, c.pluginError(err)
+	}
+	for _, action := range plan.Actions {
+		if !slices.Contains(p.description.Actions, action.Kind) {
+			return plugins.Plan{}, c.pluginError(fmt.Errorf("action %q has kind %q, which the plugin does not declare",
+				sanitize(action.ID, 100), sanitize(string(action.Kind), 100)))
+		}
+	}
+	return plan, nil
+}
+
+// Confirm asks the plugin whether an action has taken effect. See [Process.Confirms].
+func (p *Process) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, events Events) (plugins.Result, error) {
+	c := p.newCall("Confirm", querier, events, action.QueueManager)
+	return c.runAction(ctx, p.service.Confirm, action)
+}
+
+// Perform asks the plugin to run a custom action. The plugin may send the action's exact
+// command through do, and no other. See [Process.Performs].
+func (p *Process) Perform(ctx context.Context, action plugins.Action, querier mq.Asker, do Do, events Events) (plugins.Result, error) {
+	c := p.newCall("Perform", querier, events, action.QueueManager)
+	c.dispatcher.do, c.dispatcher.command = do, action.Command
+	return c.runAction(ctx, p.service.Perform, action)
+}
+
+func (p *Process) newCall(name string, querier mq.Asker, events Events, target string) *call {
+	c := &call{process: p, name: name, events: newEventForwarder(events, p.source.Name, target, p.settings.LogRate)}
+	c.dispatcher = &dispatcher{
+		plugin:       p.source.Name,
+		languages:    p.description.Languages,
+		call:         name,
+		maxQueries:   p.settings.MaxQueries,
+		querier:      querier,
+		send:         c.send,
+		runningSlots: make(chan struct{}, p.settings.MaxConcurrentQueries),
+		pendingSlots: make(chan struct{}, maxPendingQueries),
+		cancels:      make(map[uint64]context.CancelFunc),
+	}
+	return c
+}
+
+func (c *call) runAction(ctx context.Context, open streamOpener, action plugins.Action) (plugins.Result, error) {
+	texts, message := wire.EncodeAction(action)
+	if err := c.run(ctx, open, &wire.Start{Strings: texts, Action: message}, nil); err != nil {
+		return plugins.Result{}, err
+	}
+	switch {
+	case c.result == nil:
+		return plugins.Result{}, c.pluginError(errors.New("the plugin returned a plan instead of a result"))
+	case c.result.Action == "":
+		c.result.Action = action.ID
+	case c.result.Action != action.ID:
+		return plugins.Result{}, c.pluginError(fmt.Errorf("the result is for action %q, not %q", sanitize(c.result.Action, 100), action.ID))
+	}
+	return *c.result, nil
+}
+
+// rowCost is the memory charged for each row of a plan in addition to its encoded size,
+// which is only two bytes for an empty row.
+const rowCost = 128
+
+// callStream is the host's end of one stream.
+type callStream = grpc.BidiStreamingClient[wire.FromHost, wire.FromPlugin]
+
+// call is one streaming call to a plugin.
+type call struct {
+	process    *Process
+	name       string
+	stream     callStream
+	sendMu     sync.Mutex
+	dispatcher *dispatcher
+	events     *eventForwarder
+	plan       wire.PlanDecoder
+	planSize   int64 // bytes charged so far
+	result     *plugins.Result
+}
+
+// callContext returns a context that also ends at the call timeout or when the process is
+// stopped.
+func (p *Process) callContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, p.settings.CallLimit)
-	unhook := context.AfterFunc(p.life, cancel)
+	stop := context.AfterFunc(p.lifetime, cancel)
 	return ctx, func() {
-		unhook()
+		stop()
 		cancel()
 	}
 }
 
-// opener is one of the three streams of the generated client.
-type opener func(context.Context, ...grpc.CallOption) (duplex, error)
+// streamOpener is a streaming method of the generated client.
+type streamOpener func(context.Context, ...grpc.CallOption) (callStream, error)
 
-// converse opens a stream, says what to do, and reads what comes until the
-// result. All errors are those that the package's calls return.
-func (c *call) converse(ctx context.Context, open opener, start *wire.Start, earlier []*wire.Earlier) error {
-	began := time.Now()
-	bounded, cancel := c.process.deadline(ctx)
-	err := inTime(bounded, c.exchange(bounded, open, start, earlier))
+// run opens a stream, sends the request and handles messages until the result arrives. It
+// returns the errors documented at [Process.Check].
+func (c *call) run(ctx context.Context, open streamOpener, start *wire.Start, previous []*wire.PreviousResults) error {
+	startTime := time.Now()
+	callCtx, cancel := c.process.callContext(ctx)
+	err := failIfLate(callCtx, c.exchange(callCtx, open, start, previous))
 	if err != nil {
-		err = c.process.failed(bounded, c.name, began, err)
+		err = c.process.callError(callCtx, c.name, startTime, err)
 	}
 	cancel()
-	c.desk.close()
-	c.listen.tellLost(ctx)
+	c.dispatcher.close()
+	c.events.logDropped(ctx)
 	return err
 }
 
-func (c *call) exchange(ctx context.Context, open opener, start *wire.Start, earlier []*wire.Earlier) (err error) {
+func (c *call) exchange(ctx context.Context, open streamOpener, start *wire.Start, previous []*wire.PreviousResults) (err error) {
 	if c.stream, err = open(ctx); err != nil {
 		return err
 	}
-	start.LogLevel = int32(c.listen.level(ctx))
-	start.EarlierParts = uint32(len(earlier))
+	start.LogLevel = int32(c.events.minLevel(ctx))
+	start.PreviousResultParts = uint32(len(previous))
 	if err := c.send(&wire.FromHost{Message: &wire.FromHost_Start{Start: start}}); err != nil {
 		return err
 	}
-	for _, part := range earlier {
-		if err := c.send(&wire.FromHost{Message: &wire.FromHost_Earlier{Earlier: part}}); err != nil {
+	for _, part := range previous {
+		if err := c.send(&wire.FromHost{Message: &wire.FromHost_PreviousResults{PreviousResults: part}}); err != nil {
 			return err
 		}
 	}
@@ -86,131 +183,129 @@ func (c *call) exchange(ctx context.Context, open opener, start *wire.Start, ear
 		if err != nil {
 			return err
 		}
-		if done, err := c.take(ctx, message); done || err != nil {
+		if done, err := c.handle(ctx, message); done || err != nil {
 			return err
 		}
 	}
 }
 
-// send sends one message. A stream that is gone says why to its reader, so
-// io.EOF stands for "ask Recv".
+// send sends one message. It ignores io.EOF, because Recv then returns the actual error.
 func (c *call) send(message *wire.FromHost) error {
-	c.sending.Lock()
-	defer c.sending.Unlock()
+	c.sendMu.Lock()
+	defer c.sendMu.Unlock()
 	if err := c.stream.Send(message); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	return nil
 }
 
-// take acts on one message; done says that it was the result.
-func (c *call) take(ctx context.Context, message *wire.FromPlugin) (done bool, err error) {
+// handle processes one message and reports whether it completed the call.
+func (c *call) handle(ctx context.Context, message *wire.FromPlugin) (done bool, err error) {
 	switch m := message.GetMessage().(type) {
-	case *wire.FromPlugin_Question:
-		return false, c.badly(c.desk.ask(ctx, m.Question))
-	case *wire.FromPlugin_Do:
-		return false, c.badly(c.desk.perform(ctx, m.Do))
+	case *wire.FromPlugin_Query:
+		return false, c.pluginError(c.dispatcher.query(ctx, m.Query))
+	case *wire.FromPlugin_Execute:
+		return false, c.pluginError(c.dispatcher.execute(ctx, m.Execute))
 	case *wire.FromPlugin_Cancel:
-		c.desk.cancel(m.Cancel.GetId())
+		c.dispatcher.cancel(m.Cancel.GetId())
 	case *wire.FromPlugin_Progress:
-		c.listen.progress(m.Progress)
-	case *wire.FromPlugin_Record:
-		c.listen.record(ctx, m.Record)
+		c.events.progress(m.Progress)
+	case *wire.FromPlugin_LogRecord:
+		c.events.record(ctx, m.LogRecord)
 	case *wire.FromPlugin_Plan:
-		return c.takePlan(m.Plan)
+		return c.addPlanPart(m.Plan)
 	case *wire.FromPlugin_Result:
 		result := wire.DecodeResult(m.Result)
 		c.result = &result
 		return true, nil
 	case *wire.FromPlugin_Failure:
-		return true, c.badly(wire.DecodeError(m.Failure, nil))
+		return true, c.pluginError(wire.DecodeError(m.Failure, nil))
 	}
-	return false, nil // of a newer plugin; what matters would have a new version
+	return false, nil // ignore messages from newer plugins; essential ones need a new protocol version
 }
 
-// takePlan adds one part of a plan, within the limit on all of them.
-func (c *call) takePlan(part *wire.PlanPart) (done bool, err error) {
-	rows := len(part.GetSegments()) + len(part.GetVerdicts()) + len(part.GetNeeds()) + len(part.GetCopies()) +
-		len(part.GetOpen()) + len(part.GetDecisionFindings()) + len(part.GetObjects()) + len(part.GetActions()) + len(part.GetFindings())
-	c.size += int64(proto.Size(part)) + int64(rows)*rowCost
-	if limit := c.process.settings.MaxResult; c.size > limit {
-		return true, c.badly(&LimitError{Plugin: c.process.source.Name, Call: c.name, What: "bytes of a plan", Limit: limit, Got: c.size})
+// addPlanPart adds one part to the plan, enforcing the size limit.
+func (c *call) addPlanPart(part *wire.PlanPart) (done bool, err error) {
+	rows := len(part.GetSegments()) + len(part.GetVerdicts()) + len(part.GetRequiredRanges()) + len(part.GetCopies()) +
+		len(part.GetInventoryFindings()) + len(part.GetDecisionFindings()) + len(part.GetObjects()) + len(part.GetActions()) + len(part.GetFindings())
+	c.planSize += int64(proto.Size(part)) + int64(rows)*rowCost
+	if limit := c.process.settings.MaxPlanSize; c.planSize > limit {
+		return true, c.pluginError(&LimitError{Plugin: c.process.source.Name, Call: c.name, What: "bytes of a plan", Limit: limit, Got: c.planSize})
 	}
 	if err := c.plan.Add(part); err != nil {
-		return true, c.badly(fmt.Errorf("reading its plan: %w", err))
+		return true, c.pluginError(fmt.Errorf("decoding the plan: %w", err))
 	}
 	return c.plan.Done(), nil
 }
 
-// badly marks an error as the plugin's fault; nil stays nil.
-func (c *call) badly(err error) error {
+// pluginError wraps a non-nil err in a PluginError.
+func (c *call) pluginError(err error) error {
 	if err == nil {
 		return nil
 	}
 	return &PluginError{Plugin: c.process.source.Name, Call: c.name, Err: err}
 }
 
-// inTime turns the success of a call into an error where it came after the deadline:
-// what a plugin had by then may be a part.
-func inTime(ctx context.Context, err error) error {
-	if err == nil && overdue(ctx) {
+// failIfLate turns a success that arrived after the deadline into an error, because the
+// result may be incomplete.
+func failIfLate(ctx context.Context, err error) error {
+	if err == nil && pastDeadline(ctx) {
 		return context.DeadlineExceeded
 	}
 	return err
 }
 
-// overdue tells by the clock whether the time of a call is over. On a busy machine
-// the timer of its context may fire later than that of the plugin.
-func overdue(ctx context.Context) bool {
-	end, limited := ctx.Deadline()
-	return limited && !time.Now().Before(end)
+// pastDeadline compares the deadline of ctx with the clock. On a busy machine, the
+// context's timer may fire later than the plugin's.
+func pastDeadline(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ok && !time.Now().Before(deadline)
 }
 
-// otherClock is by how much a plugin may see the end of a call before this
-// process does: it counts the time of the call on a timer of its own.
-const otherClock = time.Second
+// maxTimerSkew is how much earlier than the host a plugin may see a deadline expire,
+// since it uses its own timer.
+const maxTimerSkew = time.Second
 
-// awaitOwn waits until the time of a call is over here too, where the plugin
-// was the first to see that it is. Whoever asks then finds its own context done,
-// and does not take the end of a run for a fault of the plugin.
-func awaitOwn(ctx context.Context) {
-	if end, limited := ctx.Deadline(); limited && time.Until(end) < otherClock {
+// awaitDeadline waits for ctx to expire if it is about to. The caller then sees its own
+// context as done and does not blame the plugin for the run's timeout.
+func awaitDeadline(ctx context.Context) {
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < maxTimerSkew {
 		<-ctx.Done()
 	}
 }
 
-// failed says what the failure of a call means: a limit, its end in time, the
-// process's end, or something that the plugin said.
-func (p *Process) failed(ctx context.Context, name string, began time.Time, err error) error {
-	if over := p.over.Load(); over != nil {
-		exceeded := *over
+// callError classifies the error of a failed call as an exceeded limit, a stop, a
+// timeout, a crash or an error from the plugin.
+func (p *Process) callError(ctx context.Context, name string, startTime time.Time, err error) error {
+	if limitErr := p.limitErr.Load(); limitErr != nil {
+		exceeded := *limitErr
 		exceeded.Call = name
 		return &exceeded
 	}
-	if overdue(ctx) || status.Code(err) == codes.DeadlineExceeded {
-		awaitOwn(ctx)
+	if pastDeadline(ctx) || status.Code(err) == codes.DeadlineExceeded {
+		awaitDeadline(ctx)
 	}
 	switch cause := context.Cause(ctx); {
-	case p.life.Err() != nil:
+	case p.lifetime.Err() != nil:
 		return fmt.Errorf("plugin %s: %s: %w", p.source.Name, name, ErrStopped)
 	case errors.Is(cause, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded:
-		return &DeadlineError{Plugin: p.source.Name, Call: name, After: time.Since(began)}
+		return &DeadlineError{Plugin: p.source.Name, Call: name, After: time.Since(startTime)}
 	case cause != nil:
 		return fmt.Errorf("plugin %s: %s: %w", p.source.Name, name, cause)
 	}
-	var said *PluginError
-	if errors.As(err, &said) {
+	var pluginErr *PluginError
+	if errors.As(err, &pluginErr) {
 		return err
 	}
 	if status.Code(err) == codes.Unavailable || errors.Is(err, io.ErrUnexpectedEOF) {
-		exit, _ := p.child.Load().ended(lastWords)
+		exit, _ := p.child.Load().waitExit(exitWait)
 		return &CrashError{Plugin: p.source.Name, Call: name, Exit: exit, Stderr: p.log.tail(), Err: err}
 	}
 	if errors.Is(err, io.EOF) {
-		err = errors.New("it ended without a result")
+		err = errors.New("the plugin returned no result")
 	}
 	if s, ok := status.FromError(err); ok {
-		err = errors.New(clean(s.Message(), maxLine))
+		err = errors.New(sanitize(s.Message(), maxLine))
 	}
 	return &PluginError{Plugin: p.source.Name, Call: name, Err: err}
 }

@@ -1,12 +1,18 @@
 package pluginhost
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,116 +21,117 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// drainLimit is how long the output of an ended plugin is still read: a
-// process that it left behind may hold the pipe for ever.
-const drainLimit = 200 * time.Millisecond
+// drainTimeout limits reading the output of an exited plugin, because a surviving
+// descendant may hold the pipe open indefinitely.
+const drainTimeout = 200 * time.Millisecond
 
-// child is the process of one plugin; it is go-plugin's runner. It reads
-// standard error itself and hands go-plugin nothing of it.
+// child is the operating system process of one plugin. It implements go-plugin's
+// runner.Runner, but reads standard error itself.
 type child struct {
 	cmd    *exec.Cmd
 	binary binary
-	dir    string // of its socket
+	dir    string // socket directory
 	log    *stderrLog
 	name   string
-	family *family
+	tree   *processTree
 
-	stdout   *os.File // read ends
-	stderr   *os.File
-	lifeline *os.File      // write end: its closing tells the plugin to go
-	read     chan struct{} // closed when standard error was read to its end
-	heard    chan struct{} // closed when standard output was
-	heardAll sync.Once
-	shaken   bool        // the handshake's line was read; of who reads standard output
-	printed  *lineWriter // takes the lines behind it
+	stdout        *os.File // read ends
+	stderr        *os.File
+	lifeline      *os.File      // write end; closing it tells the plugin to exit
+	stderrDone    chan struct{} // closed at EOF on standard error
+	stdoutDone    chan struct{} // closed at EOF on standard output
+	stdoutOnce    sync.Once
+	pastHandshake bool        // used only by the reader of standard output
+	stdoutLines   *lineWriter // receives the output after the handshake
 
-	mu     sync.Mutex
-	pid    int
-	doomed bool // killed before it ran
-	reaped bool
-	exited chan struct{} // closed when the process is gone
-	exit   string        // how; to be read after exited
+	mu          sync.Mutex
+	pid         int
+	killPending bool // killed before it started
+	reaped      bool
+	exited      chan struct{} // closed when the process has been reaped
+	exit        string        // exit status; valid once exited is closed
 }
 
-// newChild prepares a process; env is all that it will know of the world.
-func newChild(source Source, b binary, env []string, dir string, log *stderrLog, family *family) *child {
+// newChild prepares a process. It inherits no variables other than env.
+func newChild(source Source, b binary, env []string, dir string, log *stderrLog, tree *processTree) *child {
 	return &child{
 		cmd: &exec.Cmd{
 			Path: b.path,
 			Args: append([]string{filepath.Base(b.path)}, source.Args...),
 			Env:  append(env, goplugin.EnvUnixSocketDir+"="+dir),
 		},
-		binary: b, dir: dir, log: log, name: source.Name, family: family,
-		printed: &lineWriter{emit: log.printed},
-		read:    make(chan struct{}), heard: make(chan struct{}), exited: make(chan struct{}),
+		binary: b, dir: dir, log: log, name: source.Name, tree: tree,
+		stdoutLines: &lineWriter{emit: log.addStdoutLine},
+		stderrDone:  make(chan struct{}), stdoutDone: make(chan struct{}), exited: make(chan struct{}),
 	}
 }
 
-// start launches the process and returns when it runs, or can't.
+// start launches the process.
 func (c *child) start() (err error) {
-	var ours, theirs []*os.File
+	var parentEnds, childEnds []*os.File
 	pipe := func() (r, w *os.File) {
 		if err == nil {
 			r, w, err = os.Pipe()
 		}
 		return r, w
 	}
-	var stdout, stderr, line *os.File
+	var stdout, stderr, lifeline *os.File
 	c.stdout, stdout = pipe()
 	c.stderr, stderr = pipe()
-	line, c.lifeline = pipe()
-	ours, theirs = []*os.File{c.stdout, c.stderr, c.lifeline}, []*os.File{stdout, stderr, line}
+	lifeline, c.lifeline = pipe()
+	parentEnds, childEnds = []*os.File{c.stdout, c.stderr, c.lifeline}, []*os.File{stdout, stderr, lifeline}
 	if err == nil {
 		c.cmd.Stdout, c.cmd.Stderr = stdout, stderr
-		err = c.prepare(line)
+		err = c.prepare(lifeline)
 	}
 	if err != nil {
-		closeFiles(append(ours, theirs...))
+		closeFiles(append(parentEnds, childEnds...))
 		return fmt.Errorf("preparing the process: %w", err)
 	}
 	started := make(chan error)
-	go c.run(started, theirs)
+	go c.run(started, childEnds)
 	if err := <-started; err != nil {
-		closeFiles(ours)
+		closeFiles(parentEnds)
 		return fmt.Errorf("launching %s: %w", c.binary.path, err)
 	}
 	go func() {
-		defer close(c.read)
-		lines := &lineWriter{emit: c.log.line}
+		defer close(c.stderrDone)
+		lines := &lineWriter{emit: c.log.addLine}
 		_, _ = io.Copy(lines, c.stderr)
 		_ = lines.Close()
 	}()
 	return nil
 }
 
-// run starts the process and lives as long as it. It keeps its thread, to
-// which Linux binds the signal that a child gets when its parent dies.
-func (c *child) run(started chan<- error, theirs []*os.File) {
+// run starts the process and waits for it. It stays locked to its thread, because Linux
+// sends the parent-death signal when the starting thread exits.
+func (c *child) run(started chan<- error, childEnds []*os.File) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	err := c.family.launch([]*os.File{c.stdout, c.stderr, c.lifeline}, func() (int, error) {
+	err := c.tree.launch([]*os.File{c.stdout, c.stderr, c.lifeline}, func() (int, error) {
 		if err := c.cmd.Start(); err != nil {
 			return 0, err
 		}
 		return c.cmd.Process.Pid, nil
 	})
-	closeFiles(theirs)
+	closeFiles(childEnds)
 	if err == nil {
-		c.born()
+		c.markStarted()
 	}
 	started <- err
 	if err != nil {
 		return
 	}
-	// What it left behind goes too, while its number can't be another's; where
-	// a process can't be waited for without being reaped, right after that.
-	held := awaitEnd(c.pid)
-	if held {
+	// Kill the rest of the process group before reaping the leader, while its PID cannot
+	// be reused. On platforms that cannot wait without reaping, do so immediately
+	// afterwards.
+	unreaped := waitWithoutReaping(c.pid)
+	if unreaped {
 		c.killGroup()
 	}
-	c.family.over()
+	c.tree.leaderExited()
 	err = c.cmd.Wait()
-	if !held {
+	if !unreaped {
 		killGroup(c.cmd.Process)
 	}
 	c.mu.Lock()
@@ -134,47 +141,47 @@ func (c *child) run(started chan<- error, theirs []*os.File) {
 	c.drain()
 }
 
-// drain reads what the pipes still hold and closes them.
+// drain waits briefly for the remaining output and closes the pipes.
 func (c *child) drain() {
-	limit := time.NewTimer(drainLimit)
-	defer limit.Stop()
-	for _, done := range []chan struct{}{c.read, c.heard} {
+	timer := time.NewTimer(drainTimeout)
+	defer timer.Stop()
+	for _, done := range []chan struct{}{c.stderrDone, c.stdoutDone} {
 		select {
 		case <-done:
 			continue
-		case <-limit.C:
+		case <-timer.C:
 		}
 		break
 	}
 	closeFiles([]*os.File{c.stdout, c.stderr})
 }
 
-// born notes that the process runs. Who wanted it dead before gets its will.
-func (c *child) born() {
+// markStarted records the PID and applies a kill requested before the start.
+func (c *child) markStarted() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.pid = c.cmd.Process.Pid
-	if c.doomed {
+	if c.killPending {
 		killGroup(c.cmd.Process)
 	}
 }
 
-// killGroup ends every process of the group, if the leader is not reaped.
+// killGroup kills the process group, unless the leader has been reaped.
 func (c *child) killGroup() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.pid == 0:
-		c.doomed = true
+		c.killPending = true
 	case !c.reaped:
 		killGroup(c.cmd.Process)
 	}
 }
 
-// ended waits until the process is gone and its last words are read, but no
-// longer than limit; it tells whether the process is gone, and how it went.
-func (c *child) ended(limit time.Duration) (exit string, gone bool) {
-	timer := time.NewTimer(limit)
+// waitExit waits up to timeout for the process to exit and for its standard error to be
+// read. It returns the exit status and whether the process exited.
+func (c *child) waitExit(timeout time.Duration) (exit string, exited bool) {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-c.exited:
@@ -182,15 +189,14 @@ func (c *child) ended(limit time.Duration) (exit string, gone bool) {
 		return "", false
 	}
 	select {
-	case <-c.read:
+	case <-c.stderrDone:
 	case <-timer.C:
 	}
 	return c.exit, true
 }
 
-// letGo closes the lifeline: a process that outlived everything else ends by
-// it, if it is of the right mind.
-func (c *child) letGo() { closeFiles([]*os.File{c.lifeline}) }
+// closeLifeline tells a well-behaved process that is still running to exit.
+func (c *child) closeLifeline() { closeFiles([]*os.File{c.lifeline}) }
 
 func exitText(state *os.ProcessState, err error) string {
 	if state != nil {
@@ -207,5 +213,93 @@ func closeFiles(files []*os.File) {
 	}
 }
 
-// lifelineEnv tells the plugin where its lifeline is.
-func lifelineEnv(where string) string { return serve.EnvLifeline + "=" + where }
+func lifelineEnv(spec string) string { return serve.EnvLifeline + "=" + spec }
+
+// This file implements go-plugin's runner.Runner.
+
+// Start launches the process.
+func (c *child) Start(context.Context) error { return c.start() }
+
+// Stdout returns the stream from which go-plugin reads the handshake.
+func (c *child) Stdout() io.ReadCloser { return handshakeReader{c} }
+
+// Stderr returns an empty stream, because the host reads standard error itself.
+func (c *child) Stderr() io.ReadCloser { return io.NopCloser(strings.NewReader("")) }
+
+func (c *child) Name() string { return c.name }
+
+// Diagnose returns "", because errors include the last lines of standard error instead.
+func (c *child) Diagnose(context.Context) string { return "" }
+
+// Wait blocks until the process has exited.
+func (c *child) Wait(context.Context) error {
+	<-c.exited
+	return nil
+}
+
+// Kill kills the process group.
+func (c *child) Kill(context.Context) error {
+	c.killGroup()
+	return nil
+}
+
+// ID returns the PID, or "" before the start.
+func (c *child) ID() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pid == 0 {
+		return ""
+	}
+	return strconv.Itoa(c.pid)
+}
+
+var errForbiddenAddress = errors.New("the plugin listens on an address that is not allowed")
+
+// PluginToHost checks that the plugin listens in its socket directory or, on Windows, on
+// a loopback address.
+func (c *child) PluginToHost(network, address string) (string, string, error) {
+	switch network {
+	case "unix":
+		if filepath.Dir(filepath.Clean(address)) == filepath.Clean(c.dir) {
+			return network, address, nil
+		}
+	case "tcp":
+		host, _, err := net.SplitHostPort(address)
+		if runtime.GOOS == "windows" && err == nil && net.ParseIP(host).IsLoopback() {
+			return network, address, nil
+		}
+	}
+	return "", "", fmt.Errorf("%w: %s %s", errForbiddenAddress, sanitize(network, 20), sanitize(address, 200))
+}
+
+// HostToPlugin is needed only by go-plugin's broker, which is unused.
+func (c *child) HostToPlugin(network, address string) (string, string, error) {
+	return network, address, nil
+}
+
+// handshakeReader reads standard output and signals EOF. It is used by a single
+// goroutine.
+type handshakeReader struct{ *child }
+
+func (r handshakeReader) Read(buffer []byte) (int, error) {
+	n, err := r.stdout.Read(buffer)
+	r.logStdout(buffer[:n])
+	if err != nil {
+		r.stdoutOnce.Do(func() { close(r.stdoutDone) })
+	}
+	return n, err
+}
+
+func (r handshakeReader) Close() error { return nil }
+
+// logStdout logs any output after the handshake line, which go-plugin would discard.
+func (c *child) logStdout(data []byte) {
+	if !c.pastHandshake {
+		_, rest, found := bytes.Cut(data, []byte{'\n'})
+		if !found {
+			return
+		}
+		c.pastHandshake, data = true, rest
+	}
+	_, _ = c.stdoutLines.Write(data) // never fails
+}

@@ -7,17 +7,16 @@ import (
 	"syscall"
 )
 
-// prepare gives the process a session and a group of its own and the lifeline as
-// descriptor 3. It is run by its path, looked at once more.
+// prepare gives the process its own session and process group, and the lifeline as
+// descriptor 3. It rechecks the path, by which the process is executed.
 func (c *child) prepare(lifeline *os.File) error {
 	c.cmd.ExtraFiles = []*os.File{lifeline}
 	c.cmd.Env = append(c.cmd.Env, lifelineEnv("3"))
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	return c.binary.unchanged()
+	return c.binary.verifyPath()
 }
 
-// runningFile is where the running file was when it was started.
-func runningFile(path string) string { return path }
+func executablePath(path string) string { return path }
 
-// awaitEnd does not wait: no call that does without reaping is portable.
-func awaitEnd(int) bool { return false }
+// waitWithoutReaping returns false, because there is no portable way to do it.
+func waitWithoutReaping(int) bool { return false }

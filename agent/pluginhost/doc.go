@@ -1,11 +1,9 @@
-// Package pluginhost starts plugins, serves their calls, bounds them and ends them.
+// Package pluginhost starts plugins, calls them, limits their resources and stops them.
 //
-// A plugin is a stranger. It gets a process group, a socket directory, a
-// cleaned environment and a certificate of its own; every call has a
-// deadline; what it prints, sends and asks is bounded before it is used. It
-// dies with the host, and the host never hangs on it: [Process.Stop] returns
-// within the stop limit and a moment, whatever the plugin does.
+// Plugins are untrusted. Each gets its own process group, socket directory, filtered
+// environment and TLS certificate. Every call has a deadline, and the size of all output,
+// messages and queries is limited. A plugin exits when the host does, and cannot block
+// it: [Process.Stop] returns shortly after the stop timeout in every case.
 //
-// The plugins that ship go the same way: [SelfExec] starts the running file
-// itself.
+// Built-in plugins run the same way; see [SelfExec].
 package pluginhost

@@ -8,63 +8,62 @@ import (
 	"time"
 )
 
-// ErrInsidePlugin is what a plugin gets that tries to be a host. A program
-// that starts itself would otherwise do so for ever.
-var ErrInsidePlugin = errors.New("this process is itself a plugin and starts none")
+// ErrInsidePlugin is returned when a plugin process tries to start a plugin. This stops a
+// program from starting itself recursively.
+var ErrInsidePlugin = errors.New("a plugin process cannot start plugins")
 
-// ErrStopped is what a call gets when the process was stopped meanwhile.
+// ErrStopped is returned by a call that is interrupted by [Process.Stop].
 var ErrStopped = errors.New("the plugin was stopped")
 
-// StartError says that a plugin could not be started.
+// StartError reports that a plugin could not be started.
 type StartError struct {
 	Plugin string
-	Exit   string   // how the process ended by itself; empty: it did not
-	Stderr []string // the last lines it wrote
+	Exit   string   // exit status, if the process exited by itself
+	Stderr []string // last lines of standard error
 	Err    error
 }
 
 func (e *StartError) Error() string {
-	return fmt.Sprintf("starting %s: %v%s", strings.TrimSpace("plugin "+e.Plugin), e.Err, aftermath(e.Exit, e.Stderr))
+	return fmt.Sprintf("starting %s: %v%s", strings.TrimSpace("plugin "+e.Plugin), e.Err, formatExit(e.Exit, e.Stderr))
 }
 
 func (e *StartError) Unwrap() error { return e.Err }
 
-// CrashError says that a plugin's process, or its connection, went away in
-// the middle of a call.
+// CrashError reports that a plugin's process or connection ended during a call.
 type CrashError struct {
 	Plugin string
 	Call   string
-	Exit   string   // "exit status 2", "signal: killed"; empty: it still runs
-	Stderr []string // the last lines it wrote, a panic's first
-	Err    error    // what the connection said
+	Exit   string   // "exit status 2", "signal: killed"; empty if still running
+	Stderr []string // last lines of standard error, preceded by any panic message
+	Err    error    // the connection's error
 }
 
 func (e *CrashError) Error() string {
-	return fmt.Sprintf("plugin %s died in %s%s", e.Plugin, e.Call, aftermath(e.Exit, e.Stderr))
+	return fmt.Sprintf("plugin %s crashed in %s%s", e.Plugin, e.Call, formatExit(e.Exit, e.Stderr))
 }
 
 func (e *CrashError) Unwrap() error { return e.Err }
 
-// DeadlineError says that a call did not end in time.
+// DeadlineError reports that a call timed out.
 type DeadlineError struct {
 	Plugin string
 	Call   string
-	After  time.Duration // since the call began
+	After/*rename:After:Elapsed*/ time.Duration
 }
 
 func (e *DeadlineError) Error() string {
-	return fmt.Sprintf("plugin %s: %s did not end within %s", e.Plugin, e.Call, e.After.Round(time.Millisecond))
+	return fmt.Sprintf("plugin %s: %s timed out after %s", e.Plugin, e.Call, e.After.Round(time.Millisecond))
 }
 
-// Unwrap makes it a context.DeadlineExceeded.
+// Unwrap returns context.DeadlineExceeded.
 func (e *DeadlineError) Unwrap() error { return context.DeadlineExceeded }
 
-// PluginError says that a plugin answered a call with an error, or with
-// something that makes no sense. The process lives.
+// PluginError reports that a plugin returned an error or an invalid result. The process
+// is still running.
 type PluginError struct {
 	Plugin string
 	Call   string
-	Err    error // a *wire.Error, or the error of a question; what was wrong with the answer
+	Err    error // a *wire.Error, the error of a query, or a protocol violation
 }
 
 func (e *PluginError) Error() string {
@@ -73,13 +72,12 @@ func (e *PluginError) Error() string {
 
 func (e *PluginError) Unwrap() error { return e.Err }
 
-// LimitError says that a plugin took, sent or asked more than it may. It
-// stands in a *PluginError where the process lives on. Call is empty when it
-// happened at no call.
+// LimitError reports that a plugin exceeded a resource limit. It is wrapped in a
+// *PluginError if the process is still running. Call is empty if no call was running.
 type LimitError struct {
-	Plugin, Call string
-	What         string // "bytes of resident memory", "bytes of a plan", "questions"
-	Limit, Got   int64
+	Plugin, Call                        string
+	What/*rename:What:Resource*/ string // "bytes of resident memory", "bytes of a plan" or "queries"
+	Limit, Got                          int64
 }
 
 func (e *LimitError) Error() string {
@@ -87,11 +85,11 @@ func (e *LimitError) Error() string {
 	if e.Call != "" {
 		call = e.Call + ": "
 	}
-	return fmt.Sprintf("plugin %s: %s%d %s, and the limit is %d", e.Plugin, call, e.Got, e.What, e.Limit)
+	return fmt.Sprintf("plugin %s: %s%d %s exceed the limit of %d", e.Plugin, call, e.Got, e.What, e.Limit)
 }
 
-// aftermath tells what was left of a process.
-func aftermath(exit string, stderr []string) string {
+// formatExit formats an exit status and the last lines of standard error.
+func formatExit(exit string, stderr []string) string {
 	var b strings.Builder
 	if exit != "" {
 		b.WriteString(" (" + exit + ")")

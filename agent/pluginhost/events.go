@@ -2,29 +2,32 @@ package pluginhost
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// Events are told what a plugin says while it works. Both may be nil. They
-// are called in the order of the plugin's messages, one at a time for each
-// call; what they take long for slows the plugin.
+// Events receives a plugin's progress and log records during a call. Either field may be
+// nil. They are called sequentially, in the order of the plugin's messages, so a slow
+// receiver slows the plugin.
 type Events struct {
-	Progress func(done, total int64, what string) // total 0: not known
-	Log      slog.Handler                         // gets plugin and target with each record
+	Progress func(done, total int64, label string) // total is 0 if unknown
+	Log      slog.Handler                          // records carry plugin and target attributes
 }
 
-// listener hands a call's events on.
-type listener struct {
+// eventForwarder passes the events of one call to an Events.
+type eventForwarder struct {
 	events  Events
 	handler slog.Handler
-	limiter limiter
+	limiter *logLimiter
 }
 
-func newListener(events Events, plugin, target string, rate int) *listener {
-	l := &listener{events: events, handler: slog.DiscardHandler, limiter: limiter{now: time.Now, rate: rate}}
+func newEventForwarder(events Events, plugin, target string, rate int) *eventForwarder {
+	l := &eventForwarder{events: events, handler: slog.DiscardHandler, limiter: newLogLimiter(rate)}
 	if events.Log != nil {
 		attrs := []slog.Attr{slog.String("plugin", plugin)}
 		if target != "" {
@@ -35,8 +38,8 @@ func newListener(events Events, plugin, target string, rate int) *listener {
 	return l
 }
 
-// level is the lowest of slog's levels that somebody listens to.
-func (l *listener) level(ctx context.Context) slog.Level {
+// minLevel returns the lowest standard level that the handler accepts.
+func (l *eventForwarder) minLevel(ctx context.Context) slog.Level {
 	for level := slog.LevelDebug; level <= slog.LevelError; level += 4 {
 		if l.handler.Enabled(ctx, level) {
 			return level
@@ -45,57 +48,92 @@ func (l *listener) level(ctx context.Context) slog.Level {
 	return slog.LevelError + 4
 }
 
-func (l *listener) progress(p *wire.Progress) {
+func (l *eventForwarder) progress(p *wire.Progress) {
 	if l.events.Progress != nil {
-		l.events.Progress(p.GetDone(), p.GetTotal(), clean(p.GetWhat(), maxLine))
+		l.events.Progress(p.GetDone(), p.GetTotal(), sanitize(p.GetLabel(), maxLine))
 	}
 }
 
-func (l *listener) record(ctx context.Context, r *wire.Record) {
+func (l *eventForwarder) record(ctx context.Context, r *wire.LogRecord) {
 	level := slog.Level(r.GetLevel())
 	if !l.handler.Enabled(ctx, level) {
 		return
 	}
-	if !l.limiter.allow() {
+	if !l.limiter.allow(time.Now()) {
 		return
 	}
-	l.tellLost(ctx)
+	l.logDropped(ctx)
 	at := wire.DecodeTime(r.GetTime())
 	if at.IsZero() {
 		at = time.Now()
 	}
-	record := slog.NewRecord(at, level, clean(r.GetMessage(), maxLine), 0)
+	record := slog.NewRecord(at, level, sanitize(r.GetMessage(), maxLine), 0)
 	for _, a := range r.GetAttributes() {
-		record.AddAttrs(attribute(a))
+		record.AddAttrs(sanitizedAttr(a))
 	}
 	_ = l.handler.Handle(ctx, record)
 }
 
-// tellLost says how many records were dropped before.
-func (l *listener) tellLost(ctx context.Context) {
-	if lost := l.limiter.lost(); lost > 0 && l.handler.Enabled(ctx, slog.LevelWarn) {
-		_ = l.handler.Handle(ctx, droppedRecord(lost, l.limiter.rate))
+// logDropped logs the number of records dropped by the rate limit.
+func (l *eventForwarder) logDropped(ctx context.Context) {
+	if n := l.limiter.takeDropped(); n > 0 && l.handler.Enabled(ctx, slog.LevelWarn) {
+		_ = l.handler.Handle(ctx, l.limiter.droppedRecord(n))
 	}
 }
 
-func attribute(a *wire.Attribute) slog.Attr {
-	key := clean(a.GetKey(), 200)
+func sanitizedAttr(a *wire.LogAttribute) slog.Attr {
+	key := sanitize(a.GetKey(), 200)
 	switch v := a.GetValue().(type) {
-	case *wire.Attribute_Text:
-		return slog.String(key, clean(v.Text, maxLine))
-	case *wire.Attribute_Flag:
-		return slog.Bool(key, v.Flag)
-	case *wire.Attribute_Number:
-		return slog.Int64(key, v.Number)
-	case *wire.Attribute_Count:
-		return slog.Uint64(key, v.Count)
-	case *wire.Attribute_Real:
-		return slog.Float64(key, v.Real)
-	case *wire.Attribute_DurationNanos:
+	case *wire.LogAttribute_StringValue:
+		return slog.String(key, sanitize(v.StringValue, maxLine))
+	case *wire.LogAttribute_BoolValue:
+		return slog.Bool(key, v.BoolValue)
+	case *wire.LogAttribute_IntValue:
+		return slog.Int64(key, v.IntValue)
+	case *wire.LogAttribute_UintValue:
+		return slog.Uint64(key, v.UintValue)
+	case *wire.LogAttribute_FloatValue:
+		return slog.Float64(key, v.FloatValue)
+	case *wire.LogAttribute_DurationNanos:
 		return slog.Duration(key, time.Duration(v.DurationNanos))
-	case *wire.Attribute_Time:
+	case *wire.LogAttribute_Time:
 		return slog.Time(key, wire.DecodeTime(v.Time))
 	default:
 		return slog.String(key, "")
 	}
+}
+
+// burstSeconds is how many seconds' worth of log records a plugin may write at once.
+const burstSeconds = 10
+
+// logLimiter limits the rate of log records and counts those it drops. It is
+// not safe for concurrent use.
+type logLimiter struct {
+	limiter *rate.Limiter
+	dropped int
+}
+
+func newLogLimiter(perSecond int) *logLimiter {
+	return &logLimiter{limiter: rate.NewLimiter(rate.Limit(perSecond), burstSeconds*perSecond)}
+}
+
+func (l *logLimiter) allow(now time.Time) bool {
+	if l.limiter.AllowN(now, 1) {
+		return true
+	}
+	l.dropped++
+	return false
+}
+
+// takeDropped returns the number of records dropped since the last call.
+func (l *logLimiter) takeDropped() int {
+	n := l.dropped
+	l.dropped = 0
+	return n
+}
+
+// droppedRecord returns the warning that n records were dropped.
+func (l *logLimiter) droppedRecord(n int) slog.Record {
+	message := fmt.Sprintf("dropped %d log records: the plugin writes more than %.0f per second", n, l.limiter.Limit())
+	return slog.NewRecord(time.Now(), slog.LevelWarn, message, 0)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -17,54 +18,53 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/procgroup"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// envPlugin makes the test binary a plugin that behaves as it says; envHost
-// makes it a host of what it says, with its sockets in envBase; envCommand a
-// host that runs a command beside its plugin.
+// These variables make the test binary act as a helper process.
 const (
-	envPlugin  = "MQHK_TEST_PLUGIN"
-	envHost    = "MQHK_TEST_HOST"
-	envBase    = "MQHK_TEST_BASE"
-	envCommand = "MQHK_TEST_COMMAND"
+	envPlugin  = "MQHK_TEST_PLUGIN"  // a plugin with this behaviour
+	envHost    = "MQHK_TEST_HOST"    // a host of this plugin; see runHost
+	envBase    = "MQHK_TEST_BASE"    // the host's Settings.SocketBase
+	envCommand = "MQHK_TEST_COMMAND" // a host that also runs this shell command
 )
 
 func TestMain(m *testing.M) {
 	if behaviour := os.Getenv(envPlugin); behaviour != "" {
-		bePlugin(behaviour)
+		runPlugin(behaviour)
 		return
 	}
-	if words := os.Getenv(envHost); words != "" {
-		beHost(strings.Split(words, "\n"))
+	if args := os.Getenv(envHost); args != "" {
+		runHost(strings.Split(args, "\n"))
 		return
 	}
-	if how := os.Getenv(envStarter); how != "" {
-		if err := startAll(how); err != nil {
+	if mode := os.Getenv(envStarter); mode != "" {
+		if err := startAll(mode); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
 		return
 	}
 	if os.Getenv(envCommand) != "" {
-		beHostOfCommand()
+		runHostWithCommand()
 		return
 	}
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(status int) {
-		for _, do := range atEnd {
-			do()
+		for _, cleanup := range cleanups {
+			cleanup()
 		}
 		os.Exit(status)
 	}))
 }
 
-// atEnd is done when all tests are.
-var atEnd []func()
+// cleanups run after all tests.
+var cleanups []func()
 
-// bePlugin does what the name says and then what every plugin does.
-func bePlugin(behaviour string) {
+// runPlugin applies the startup behaviour and serves the fake plugin.
+func runPlugin(behaviour string) {
 	switch behaviour {
 	case "exit before handshake":
 		fmt.Fprintln(os.Stderr, "no licence for this machine")
@@ -72,7 +72,7 @@ func bePlugin(behaviour string) {
 	case "print before handshake":
 		fmt.Println("loading... \x1b[31m")
 	case "silent":
-		forever()
+		blockForever()
 	case "garbage on stderr":
 		fmt.Fprintln(os.Stderr, `{"@message":42}`)
 		fmt.Fprintln(os.Stderr, `{"@level":null,"@message":[],"@timestamp":{}}`)
@@ -86,34 +86,33 @@ func bePlugin(behaviour string) {
 			}
 		}()
 	}
-	serve.Plugin(stranger{behaviour})
+	serve.Plugin(fakePlugin{behaviour})
 	if behaviour == "hang in stop" {
 		signal.Ignore()
-		forever()
+		blockForever()
 	}
 }
 
-// deep panics at the bottom of a long stack.
-func deep(frames int) {
+func panicAtDepth(frames int) {
 	if frames == 0 {
 		panic("out of receivers")
 	}
-	deep(frames - 1)
+	panicAtDepth(frames - 1)
 }
 
-func forever() { <-make(chan struct{}) }
+func blockForever() { <-make(chan struct{}) }
 
-// source gives the test binary as a plugin.
-func source(behaviour string) Source {
+// fakeSource returns a Source that runs the test binary as a fakePlugin.
+func fakeSource(behaviour string) Source {
 	return Source{Name: "stranger", Args: []string{"plugin-serve", "stranger"}, Env: []string{envPlugin + "=" + behaviour}}
 }
 
-// stranger is a plugin with a behaviour.
-type stranger struct{ behaviour string }
+// fakePlugin is a plugin whose behaviour is selected by name.
+type fakePlugin struct{ behaviour string }
 
-func (s stranger) Describe() plugins.Description {
+func (s fakePlugin) Describe() plugins.Description {
 	d := plugins.Description{
-		Name: "stranger", Version: "1.2.3", Doc: "Does as it is told.",
+		Name: "stranger", Version: "1.2.3", Doc: "A fake plugin for tests.",
 		Platforms: []mq.Platform{mq.IBMi},
 		Languages: []mq.Language{mq.MQSC},
 		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindCustom},
@@ -121,7 +120,7 @@ func (s stranger) Describe() plugins.Description {
 	}
 	switch s.behaviour {
 	case "hang in describe":
-		forever()
+		blockForever()
 	case "panic in describe":
 		panic("who am I")
 	case "another name":
@@ -130,26 +129,26 @@ func (s stranger) Describe() plugins.Description {
 	return d
 }
 
-func (s stranger) Check(_ context.Context, r plugins.Request) []plugins.Complaint {
+func (s fakePlugin) Check(_ context.Context, r plugins.Request) []plugins.Complaint {
 	if s.behaviour == "hang in check" {
-		forever()
+		blockForever()
 	}
 	return []plugins.Complaint{{Path: "config.images", Text: fmt.Sprintf("is %t on %s", r.Config.Bool("images"), r.Target)}}
 }
 
-func (s stranger) Plan(ctx context.Context, r plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (s fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	switch s.behaviour {
 	case "panic in plan":
 		chain := make([]int, len(r.Earlier)) // index out of range
 		_ = chain[len(r.Earlier)]
 	case "panic in a goroutine":
-		go deep(50)
-		forever()
+		go panicAtDepth(50)
+		blockForever()
 	case "exit in plan":
 		fmt.Fprintln(os.Stderr, "giving up")
 		os.Exit(7)
 	case "hang in plan":
-		forever()
+		blockForever()
 	case "leave a child":
 		child := exec.Command("sleep", "600")
 		if err := child.Start(); err != nil {
@@ -157,12 +156,12 @@ func (s stranger) Plan(ctx context.Context, r plugins.Request, host plugins.Host
 		}
 		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(child.Process.Pid)}}}, nil
 	case "environment":
-		return plugins.Plan{Objects: []plugins.Object{{Facts: surroundings()}}}, nil
+		return plugins.Plan{Objects: []plugins.Object{{Facts: describeEnvironment()}}}, nil
 	case "fail in plan":
 		_, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"})
 		return plugins.Plan{}, fmt.Errorf("no plan for %s: %w", r.Target, err)
 	case "questions":
-		return askMany(ctx, host)
+		return queryConcurrently(ctx, host)
 	case "one question after another":
 		for range r.Round {
 			if _, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); err != nil {
@@ -179,7 +178,7 @@ func (s stranger) Plan(ctx context.Context, r plugins.Request, host plugins.Host
 		_, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "please"})
 		return plugins.Plan{}, err
 	case "cancel":
-		return cancelOne(ctx, host)
+		return cancelFirstQuery(ctx, host)
 	case "log":
 		host.Progress(1, 2, "half")
 		host.Log().With("object", "AMQAJRN").WithGroup("receiver").Warn("late", "name", "AMQA000008", "bytes", 42)
@@ -188,7 +187,7 @@ func (s stranger) Plan(ctx context.Context, r plugins.Request, host plugins.Host
 	case "huge plan":
 		return hugePlan(50_000), nil
 	case "inventory":
-		return inventory(), nil
+		return inventoryPlan(), nil
 	case "unlisted action":
 		return plugins.Plan{Actions: []plugins.Action{{ID: "1", Kind: plugins.KindDelete}}}, nil
 	case "big earlier":
@@ -197,30 +196,31 @@ func (s stranger) Plan(ctx context.Context, r plugins.Request, host plugins.Host
 	return plugins.Plan{Again: r.Round == 1, Objects: []plugins.Object{{Kind: "queue", Name: r.Target.Name}}}, nil
 }
 
-// surroundings tells what the process was given.
-func surroundings() map[string]string {
+// describeEnvironment returns the process's environment and the result of reading
+// standard input.
+func describeEnvironment() map[string]string {
 	input, err := io.ReadAll(os.Stdin)
-	facts := map[string]string{"stdin": fmt.Sprint(len(input), err)}
+	env := map[string]string{"stdin": fmt.Sprint(len(input), err)}
 	for _, variable := range os.Environ() {
 		name, value, _ := strings.Cut(variable, "=")
-		facts[name] = value
+		env[name] = value
 	}
-	return facts
+	return env
 }
 
-// askMany asks many questions at a time and writes down the answers in order.
-func askMany(ctx context.Context, host plugins.Host) (plugins.Plan, error) {
-	const many = 200
-	objects := make([]plugins.Object, many)
-	failures := make(chan error, many)
-	for i := range many {
+// queryConcurrently sends many queries at once and returns the responses in order.
+func queryConcurrently(ctx context.Context, host plugins.Host) (plugins.Plan, error) {
+	const count = 200
+	objects := make([]plugins.Object, count)
+	failures := make(chan error, count)
+	for i := range count {
 		go func() {
-			answer, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i)})
-			objects[i].Name = string(answer.Body)
+			response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i)})
+			objects[i].Name = string(response.Body)
 			failures <- err
 		}()
 	}
-	for range many {
+	for range count {
 		if err := <-failures; err != nil {
 			return plugins.Plan{}, err
 		}
@@ -228,21 +228,20 @@ func askMany(ctx context.Context, host plugins.Host) (plugins.Plan, error) {
 	return plugins.Plan{Objects: objects}, nil
 }
 
-// cancelOne gives a question up and then asks another.
-func cancelOne(ctx context.Context, host plugins.Host) (plugins.Plan, error) {
-	impatient, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
+// cancelFirstQuery abandons one query and then sends another.
+func cancelFirstQuery(ctx context.Context, host plugins.Host) (plugins.Plan, error) {
+	shortCtx, cancel := context.WithTimeout(ctx, 10*time.Millisecond)
 	defer cancel()
-	if _, err := host.Ask(impatient, mq.Question{Language: mq.MQSC, Text: "DISPLAY QLOCAL(SLOW)"}); err == nil {
-		return plugins.Plan{}, fmt.Errorf("an answer came")
+	if _, err := host.Ask(shortCtx, mq.Question{Language: mq.MQSC, Text: "DISPLAY QLOCAL(SLOW)"}); err == nil {
+		return plugins.Plan{}, fmt.Errorf("the slow query succeeded")
 	}
-	answer, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "DISPLAY QLOCAL(FAST)"})
-	return plugins.Plan{Objects: []plugins.Object{{Name: string(answer.Body)}}}, err
+	response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "DISPLAY QLOCAL(FAST)"})
+	return plugins.Plan{Objects: []plugins.Object{{Name: string(response.Body)}}}, err
 }
 
-// inventory is made once: what is measured is its way to the host.
-var inventory = sync.OnceValue(func() plugins.Plan { return hugePlan(100_000) })
+// inventoryPlan is built once, so that the benchmark measures only the transfer.
+var inventoryPlan = sync.OnceValue(func() plugins.Plan { return hugePlan(100_000) })
 
-// hugePlan has as many segments as it is told.
 func hugePlan(segments int) plugins.Plan {
 	m := recovery.ManagerDecision{Inventory: recovery.Inventory{QueueManager: "ORDERS"}}
 	for i := range segments {
@@ -258,24 +257,23 @@ func hugePlan(segments int) plugins.Plan {
 	return plugins.Plan{Decision: recovery.Decision{Managers: []recovery.ManagerDecision{m}}}
 }
 
-func (s stranger) Confirm(ctx context.Context, a plugins.Action, host plugins.Host) (plugins.Result, error) {
-	answer, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "DISPLAY CFSTATUS(*)"})
-	return plugins.Result{Action: a.ID, State: plugins.Pending, After: time.Minute, Evidence: string(answer.Body)}, err
+func (s fakePlugin) Confirm(ctx context.Context, a plugins.Action, host plugins.Host) (plugins.Result, error) {
+	response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "DISPLAY CFSTATUS(*)"})
+	return plugins.Result{Action: a.ID, State: plugins.Pending, After: time.Minute, Evidence: string(response.Body)}, err
 }
 
-func (s stranger) Perform(ctx context.Context, a plugins.Action, hands plugins.Hands) (plugins.Result, error) {
+func (s fakePlugin) Perform(ctx context.Context, a plugins.Action, executor plugins.Hands) (plugins.Result, error) {
 	command := a.Command
 	if s.behaviour == "another command" {
 		command.Text = "DELETE QLOCAL(PAYROLL)"
 	}
-	answer, err := hands.Do(ctx, command)
-	return plugins.Result{Action: a.ID, State: plugins.Done, Evidence: string(answer.Body)}, err
+	response, err := executor.Do(ctx, command)
+	return plugins.Result{Action: a.ID, State: plugins.Done, Evidence: string(response.Body)}, err
 }
 
-// newRecords gives a handler that hands on each record as a line without its
-// time.
-func newRecords(to func(string)) slog.Handler {
-	return slog.NewTextHandler(&lineWriter{emit: to}, &slog.HandlerOptions{
+// newLineHandler returns a handler that emits each record as a line without its time.
+func newLineHandler(emit func(string)) slog.Handler {
+	return slog.NewTextHandler(&lineWriter{emit: emit}, &slog.HandlerOptions{
 		Level: slog.LevelDebug,
 		ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 			if a.Key == slog.TimeKey {
@@ -284,4 +282,36 @@ func newRecords(to func(string)) slog.Handler {
 			return a
 		},
 	})
+}
+
+// runHost starts a plugin, prints its PID and waits to be killed. args is either a
+// behaviour of the fake plugin, or a program path and its arguments.
+func runHost(args []string) {
+	src := fakeSource(args[0])
+	if filepath.IsAbs(args[0]) {
+		src = Source{Name: filepath.Base(args[0]), Path: args[0], Args: args[1:]}
+	}
+	p, err := Start(context.Background(), src, Settings{StartTimeout: time.Hour, SocketBase: os.Getenv(envBase)})
+	if err == nil {
+		_, err = p.Plan(context.Background(), request, echo, Events{})
+	}
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println(p.PID())
+	blockForever()
+}
+
+// runHostWithCommand runs a command that leaves a process behind, as starting a queue
+// manager does, while a plugin is running. It then stops the plugin.
+func runHostWithCommand() {
+	p, err := Start(context.Background(), fakeSource("nothing"), Settings{SocketBase: os.Getenv(envBase)})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	command := exec.CommandContext(context.Background(), "/bin/sh", "-c", os.Getenv(envCommand))
+	procgroup.Own(command)
+	fmt.Println(command.Run(), p.Stop())
 }

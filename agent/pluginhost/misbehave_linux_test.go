@@ -15,13 +15,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// misbehave is the program of testdata/misbehave, built once.
-var misbehave = sync.OnceValues(func() (string, error) {
+// buildMisbehave builds testdata/misbehave once and returns its path.
+var buildMisbehave = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "mqhk-misbehave-")
 	if err != nil {
 		return "", err
 	}
-	atEnd = append(atEnd, func() { _ = os.RemoveAll(dir) })
+	cleanups = append(cleanups, func() { _ = os.RemoveAll(dir) })
 	program := filepath.Join(dir, "misbehave")
 	if out, err := exec.Command("go", "build", "-ldflags=-w", "-o", program, "./testdata/misbehave").CombinedOutput(); err != nil {
 		return "", errors.New(string(out))
@@ -29,25 +29,25 @@ var misbehave = sync.OnceValues(func() (string, error) {
 	return program, nil
 })
 
-func unrulySource(t *testing.T, behaviour string) Source {
+func misbehaveSource(t *testing.T, behaviour string) Source {
 	t.Helper()
-	program, err := misbehave()
+	program, err := buildMisbehave()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Source{Name: "misbehave", Path: program, Args: []string{behaviour, sleepFor, program}}
+	return Source{Name: "misbehave", Path: program, Args: []string{behaviour, sleepArg, program}}
 }
 
-// short is the timeout for operations that hang on purpose.
-const short = 300 * time.Millisecond
+// shortTimeout is the timeout for operations that hang on purpose.
+const shortTimeout = 300 * time.Millisecond
 
-// unruly starts the program. It is stopped when the test ends, within the
-// bound, and nothing may be left.
-func unruly(t *testing.T, behaviour string, settings Settings) *Process {
+// startMisbehave starts the misbehave plugin. At the end of the test it must stop without
+// leaks.
+func startMisbehave(t *testing.T, behaviour string, settings Settings) *Process {
 	t.Helper()
-	source := unrulySource(t, behaviour)
-	settings.SocketBase = leftovers(t)
-	settings.StopLimit = short
+	source := misbehaveSource(t, behaviour)
+	settings.SocketBase = checkLeaks(t)
+	settings.StopLimit = shortTimeout
 	p, err := Start(t.Context(), source, settings)
 	if err != nil {
 		t.Fatal(err)
@@ -63,25 +63,25 @@ func unruly(t *testing.T, behaviour string, settings Settings) *Process {
 func TestMisbehavingAtStart(t *testing.T) {
 	for _, test := range []struct {
 		behaviour string
-		limit     time.Duration // 0: it ends by itself
+		timeout   time.Duration // 0 if the plugin exits by itself
 		want      []string
 	}{
 		{"exit before the handshake", 0, []string{"exit status 3", "| no licence for this machine"}},
 		{"panic before the handshake", 0, []string{"exit status 2", "panic: no licence"}},
 		{"print before the handshake", 0, []string{`loading`, `\x1b[31m`}},
 		{"print without a line end", 0, []string{"Unrecognized remote plugin message"}},
-		{"hang in start", short, []string{"did not say what it is within 300ms"}},
-		{"hang in describe", short, []string{"did not say what it is within 300ms"}},
+		{"hang in start", shortTimeout, []string{"handshake timed out after 300ms"}},
+		{"hang in describe", shortTimeout, []string{"handshake timed out after 300ms"}},
 		{"panic in describe", 0, []string{"panic in Describe: who am I"}},
-		{"stop itself at the start", short, []string{"within 300ms"}},
-		{"leave a child and hang in start", short, []string{"within 300ms"}},
-		{"claim another's name", 0, []string{`it says that its name is "journal"`}},
-		{"wire: no name", 0, []string{`it says that its name is ""`}},
+		{"stop itself at the start", shortTimeout, []string{"timed out after 300ms"}},
+		{"leave a child and hang in start", shortTimeout, []string{"timed out after 300ms"}},
+		{"claim another's name", 0, []string{`reports its name as "journal"`}},
+		{"wire: no name", 0, []string{`reports its name as ""`}},
 		{"wire: an enormous description", 0, []string{"larger than max"}},
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
-			source := unrulySource(t, test.behaviour)
-			settings := Settings{StartLimit: test.limit, SocketBase: leftovers(t)}
+			source := misbehaveSource(t, test.behaviour)
+			settings := Settings{StartTimeout: test.timeout, SocketBase: checkLeaks(t)}
 			p, err := Start(t.Context(), source, settings)
 			var failed *StartError
 			if !errors.As(err, &failed) {
@@ -96,22 +96,22 @@ func TestMisbehavingAtStart(t *testing.T) {
 	}
 }
 
-// A script that never speaks and leaves a sleeper in a session of its own,
-// without environment, is ended with it.
-func TestScriptThatLeavesASleeper(t *testing.T) {
+// A script that never completes the handshake is killed together with a sleeper that it
+// started in a new session with an empty environment.
+func TestFailedStartKillsDescendants(t *testing.T) {
 	for name, line := range map[string]string{
-		"of the shell": "setsid env -i sleep " + sleepFor + " &\nsleep " + sleepFor,
-		"of nobody":    "(setsid env -i sleep " + sleepFor + " &)\nsleep " + sleepFor,
-		"closed":       "(setsid env -i sleep " + sleepFor + " <&- >&- 2>&- 3>&- 4>&- &)\nsleep " + sleepFor,
-		"and ends":     "(setsid env -i sleep " + sleepFor + " &)\nsleep 0.1; exit 4",
-		"deaf":         "trap '' TERM HUP INT QUIT\n(setsid env -i sleep " + sleepFor + " &)\nwhile :; do sleep 1; done",
+		"child of the shell":             "setsid env -i sleep " + sleepArg + " &\nsleep " + sleepArg,
+		"orphan":                         "(setsid env -i sleep " + sleepArg + " &)\nsleep " + sleepArg,
+		"orphan with closed descriptors": "(setsid env -i sleep " + sleepArg + " <&- >&- 2>&- 3>&- 4>&- &)\nsleep " + sleepArg,
+		"script exits":                   "(setsid env -i sleep " + sleepArg + " &)\nsleep 0.1; exit 4",
+		"script ignores signals":         "trap '' TERM HUP INT QUIT\n(setsid env -i sleep " + sleepArg + " &)\nwhile :; do sleep 1; done",
 	} {
 		t.Run(name, func(t *testing.T) {
 			script := filepath.Join(t.TempDir(), "script")
 			if err := os.WriteFile(script, []byte("#!/bin/sh\n"+line+"\n"), 0o700); err != nil {
 				t.Fatal(err)
 			}
-			settings := Settings{StartLimit: short, SocketBase: leftovers(t)}
+			settings := Settings{StartTimeout: shortTimeout, SocketBase: checkLeaks(t)}
 			_, err := Start(t.Context(), Source{Name: "script", Path: script}, settings)
 			if failed := new(StartError); !errors.As(err, &failed) {
 				t.Errorf("got %v", err)
@@ -120,7 +120,7 @@ func TestScriptThatLeavesASleeper(t *testing.T) {
 	}
 }
 
-// The four kinds of call that a task makes.
+// calls invokes each plugin method by name.
 var calls = map[string]func(context.Context, *Process) error{
 	"Check": func(ctx context.Context, p *Process) error {
 		_, err := p.Check(ctx, request)
@@ -131,23 +131,23 @@ var calls = map[string]func(context.Context, *Process) error{
 		return err
 	},
 	"Confirm": func(ctx context.Context, p *Process) error {
-		_, err := p.Confirm(ctx, anAction, echo, Events{})
+		_, err := p.Confirm(ctx, customAction, echo, Events{})
 		return err
 	},
 	"Perform": func(ctx context.Context, p *Process) error {
-		_, err := p.Perform(ctx, anAction, echo, noHands, Events{})
+		_, err := p.Perform(ctx, customAction, echo, forbidCommands, Events{})
 		return err
 	},
 }
 
-var anAction = plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
+var customAction = plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
 
-// noHands is asked to do what was not planned.
-func noHands(_ context.Context, c plugins.Command) (mq.Answer, error) {
-	panic("done: " + c.Text)
+// forbidCommands is a CommandFunc that must never be called.
+func forbidCommands(_ context.Context, c plugins.Command) (mq.Answer, error) {
+	panic("unexpected command: " + c.Text)
 }
 
-func TestHangingCallsEndInTime(t *testing.T) {
+func TestHangingCallsTimeOut(t *testing.T) {
 	for _, test := range []struct{ behaviour, call string }{
 		{"hang in check", "Check"},
 		{"hang in plan", "Plan"},
@@ -158,16 +158,16 @@ func TestHangingCallsEndInTime(t *testing.T) {
 		{"wire: progress without end", "Plan"},
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
-			p := unruly(t, test.behaviour, Settings{CallLimit: short})
+			p := startMisbehave(t, test.behaviour, Settings{CallLimit: shortTimeout})
 			err := calls[test.call](t.Context(), p)
-			if late := new(DeadlineError); !errors.As(err, &late) || late.Call != test.call {
+			if deadlineErr := new(DeadlineError); !errors.As(err, &deadlineErr) || deadlineErr.Call != test.call {
 				t.Errorf("got %v", err)
 			}
 		})
 	}
 }
 
-func TestDyingTellsHow(t *testing.T) {
+func TestCrashReportsExitStatus(t *testing.T) {
 	for _, test := range []struct{ behaviour, exit, line string }{
 		{"panic in a goroutine", "exit status 2", "panic: out of receivers"},
 		{"exit", "exit status 7", "giving up"},
@@ -175,59 +175,124 @@ func TestDyingTellsHow(t *testing.T) {
 		{"leave a child and exit", "exit status 7", ""},
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
-			p := unruly(t, test.behaviour, Settings{})
+			p := startMisbehave(t, test.behaviour, Settings{})
 			var crash *CrashError
 			if err := calls["Plan"](t.Context(), p); !errors.As(err, &crash) || crash.Exit != test.exit {
 				t.Fatalf("got %v", err)
 			}
 			if !strings.Contains(strings.Join(crash.Stderr, "\n"), test.line) {
-				t.Errorf("its last lines are %q", crash.Stderr)
+				t.Errorf("Stderr = %q", crash.Stderr)
 			}
 		})
 	}
 }
 
-func TestWhatItLeavesGoesAtTheStop(t *testing.T) {
+func TestStopKillsDescendants(t *testing.T) {
 	for _, behaviour := range []string{
 		"a child", "setsid", "setsid, clean", "setsid, clean, closed", "own group, clean", "hang in stop", "ignore SIGTERM",
 	} {
 		t.Run(behaviour, func(t *testing.T) {
-			p := unruly(t, behaviour, Settings{})
+			p := startMisbehave(t, behaviour, Settings{})
 			if err := calls["Plan"](t.Context(), p); err != nil {
 				t.Fatal(err)
 			}
-			if left := p.family.look(); strings.Contains(behaviour, "setsid") && len(left) != 1 {
-				t.Errorf("of it are there %v", left)
+			if found := p.tree.scan(); strings.Contains(behaviour, "setsid") && len(found) != 1 {
+				t.Errorf("descendants: %v, want one", found)
 			}
 		})
 	}
 }
 
-func TestFaultsAreErrorsOfTheCall(t *testing.T) {
+func TestProtocolViolationsFailOnlyTheCall(t *testing.T) {
 	for _, test := range []struct{ behaviour, call, want string }{
 		{"panic in a handler", "Plan", "panic in Plan: out of receivers"},
-		{"a change as a question", "Plan", "a change is no question"},
+		{"a change as a question", "Plan", "a change command is not allowed as a query"},
 		{"two commands as a question", "Plan", "refused"},
-		{"perform another command", "Perform", "it is not the command of the action that is performed"},
-		{"perform on another queue manager", "Perform", "it is not the command of the action that is performed"},
-		{"a result of another action", "Perform", `its result is that of action "8", not of "7"`},
-		{"wire: a command in a plan", "Plan", "it is not the command of the action that is performed"},
-		{"wire: a command in a plan", "Confirm", "it is not the command of the action that is performed"},
-		{"wire: a plan for a result", "Perform", "answered with a plan"},
-		{"wire: no result", "Plan", "ended without a result"},
-		{"wire: one id twice", "Plan", "is asked while it is open"},
+		{"perform another command", "Perform", "not the command of the action being performed"},
+		{"perform on another queue manager", "Perform", "not the command of the action being performed"},
+		{"a result of another action", "Perform", `the result is for action "8", not "7"`},
+		{"wire: a command in a plan", "Plan", "not the command of the action being performed"},
+		{"wire: a command in a plan", "Confirm", "not the command of the action being performed"},
+		{"wire: a plan for a result", "Perform", "returned a plan instead of a result"},
+		{"wire: no result", "Plan", "returned no result"},
+		{"wire: one id twice", "Plan", "is already in use"},
 		{"wire: an enormous reply", "Plan", "larger than max"},
 		{"wire: an enormous reply", "Check", "larger than max"},
 	} {
 		t.Run(test.behaviour+" in "+test.call, func(t *testing.T) {
-			p := unruly(t, test.behaviour, Settings{})
+			p := startMisbehave(t, test.behaviour, Settings{})
 			err := calls[test.call](t.Context(), p)
-			if said := new(PluginError); !errors.As(err, &said) || !strings.Contains(err.Error(), test.want) {
+			if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got %v", err)
 			}
 			if _, err := p.Check(t.Context(), request); test.call != "Check" && errors.As(err, new(*CrashError)) {
-				t.Errorf("the process does not live on: %v", err)
+				t.Errorf("the process did not survive: %v", err)
 			}
+		})
+	}
+}
+
+func TestLimits(t *testing.T) {
+	const (
+		memory = 96 << 20
+		hang   = time.Minute // long enough that only the limit can end the call
+	)
+	for _, test := range []struct {
+		behaviour, resource string
+		settings            Settings
+	}{
+		{"a million questions", "queries", Settings{MaxQueries: 2000}},
+		{"wire: a million questions at once", "queries", Settings{MaxQueries: 2000}},
+		{"wire: a plan without end", "bytes of a plan", Settings{MaxPlanSize: 1 << 20}},
+		{"eat memory", "bytes of resident memory", Settings{MaxMemory: memory, CallLimit: hang}},
+		{"eat memory in a child", "bytes of resident memory", Settings{MaxMemory: memory, CallLimit: hang}},
+	} {
+		t.Run(test.behaviour, func(t *testing.T) {
+			p := startMisbehave(t, test.behaviour, test.settings)
+			err := calls["Plan"](t.Context(), p)
+			var limit *LimitError
+			if !errors.As(err, &limit) || limit.Plugin != "misbehave" || limit.Call != "Plan" || limit.What != test.resource || limit.Got <= limit.Limit {
+				t.Fatalf("got %v", err)
+			}
+		})
+	}
+}
+
+func TestStderrNoiseIsHarmless(t *testing.T) {
+	for behaviour, last := range map[string]string{"garbage on stderr": `\xff\x00\x1b]`, "megabytes on stderr": "the last word"} {
+		t.Run(behaviour, func(t *testing.T) {
+			p := startMisbehave(t, behaviour, Settings{})
+			if err := calls["Plan"](t.Context(), p); err != nil {
+				t.Error(err)
+			}
+			if err := p.Stop(); err != nil {
+				t.Error(err)
+			}
+			if tail := strings.Join(p.log.tail(), "\n"); !strings.HasSuffix(tail, last) || len(tail) > (tailLines+2)*(maxLine+4) {
+				t.Errorf("tail has %d bytes: %.200s", len(tail), tail)
+			}
+		})
+	}
+}
+
+// Stop succeeds whether the plugin is idle or in a call, and is not reported as a crash.
+func TestStopIsNotCrash(t *testing.T) {
+	for _, behaviour := range []string{"nothing", "hang in plan", "stop itself"} {
+		t.Run(behaviour, func(t *testing.T) {
+			p := startMisbehave(t, behaviour, Settings{})
+			var call sync.WaitGroup
+			if behaviour != "nothing" {
+				call.Go(func() {
+					if err := calls["Plan"](t.Context(), p); !errors.Is(err, ErrStopped) || errors.As(err, new(*CrashError)) {
+						t.Errorf("running call: %v", err)
+					}
+				})
+				time.Sleep(20 * time.Millisecond) // let the call start; the error is the same if it has not
+			}
+			if err := p.Stop(); err != nil {
+				t.Error(err)
+			}
+			call.Wait()
 		})
 	}
 }

@@ -7,46 +7,46 @@ import (
 	"time"
 )
 
-// orphanLimit bounds the end of what a dead host's plugins left behind.
-const orphanLimit = time.Second
+// orphanTimeout limits the time spent killing the plugins of dead hosts.
+const orphanTimeout = time.Second
 
-// hostName says which process the host is.
-var hostName = sync.OnceValue(func() string {
-	own, _ := readProc(os.Getpid()) // without /proc nobody will read it
-	return fmt.Sprintf("%d.%d", own.pid, own.start)
+// hostID identifies this host process by PID and start time.
+var hostID = sync.OnceValue(func() string {
+	self, _ := readProc(os.Getpid()) // without /proc, no other host reads the ID either
+	return fmt.Sprintf("%d.%d", self.pid, self.start)
 })
 
-// lives tells whether the host of that name is still there.
-func lives(name string) bool {
+// hostAlive reports whether the host with the given ID is running.
+func hostAlive(id string) bool {
 	var pid int
 	var start uint64
-	if _, err := fmt.Sscanf(name, "%d.%d", &pid, &start); err != nil {
-		return true // not one of ours
+	if _, err := fmt.Sscanf(id, "%d.%d", &pid, &start); err != nil {
+		return true // never treat an unknown format as a dead host
 	}
 	p, err := readProc(pid)
 	return err == nil && p.start == start && !p.zombie
 }
 
-// endOrphans kills the processes of this user that bear the mark of a host
-// that is gone. Those of another container name processes and folders that
-// are not what is called so here.
-func endOrphans(gone func(mark) bool) {
-	for until := time.Now().Add(orphanLimit); time.Now().Before(until); time.Sleep(time.Millisecond) {
+// killOrphans kills this user's processes whose marker names a dead host and satisfies
+// match. Processes in other namespaces are skipped, because their PIDs and paths mean
+// something else here.
+func killOrphans(match func(marker) bool) {
+	for deadline := time.Now().Add(orphanTimeout); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
 		found := false
-		for pid := range allProcs() {
-			if pid == os.Getpid() || !mine(pid) {
+		for pid := range allPIDs() {
+			if pid == os.Getpid() || !runsAsCurrentUser(pid) {
 				continue
 			}
-			m, err := readMark(pid)
+			m, err := readMarker(pid)
 			if err != nil || m.dir == "" {
 				continue
 			}
 			p, err := readProc(pid)
-			if err != nil || p.zombie || !sameSpace(pid) || lives(m.host) || !gone(m) {
+			if err != nil || p.zombie || !sameNamespaces(pid) || hostAlive(m.host) || !match(m) {
 				continue
 			}
 			found = true
-			p.end()
+			p.kill()
 		}
 		if !found {
 			return
@@ -54,13 +54,12 @@ func endOrphans(gone func(mark) bool) {
 	}
 }
 
-// sameSpace tells whether a process sees the same processes and the same
-// files as this one.
-func sameSpace(pid int) bool {
-	for _, space := range []string{"ns/pid", "ns/mnt"} {
-		theirs, err := os.Readlink(procPath(pid, space))
-		ours, ourErr := os.Readlink(procPath(os.Getpid(), space))
-		if err != nil || ourErr != nil || theirs != ours {
+// sameNamespaces reports whether a process shares this one's PID and mount namespaces.
+func sameNamespaces(pid int) bool {
+	for _, ns := range []string{"ns/pid", "ns/mnt"} {
+		other, err := os.Readlink(procPath(pid, ns))
+		self, selfErr := os.Readlink(procPath(os.Getpid(), ns))
+		if err != nil || selfErr != nil || other != self {
 			return false
 		}
 	}

@@ -16,58 +16,58 @@ import (
 )
 
 const (
-	// lastWords is how long a plugin that seems to have died is waited for.
-	lastWords = 500 * time.Millisecond
-	// killLimit is how long a killed one may take to be gone.
-	killLimit = time.Second
+	// exitWait is how long to wait for the exit status of a plugin that seems to have
+	// crashed.
+	exitWait = 500 * time.Millisecond
+	// killTimeout is how long a killed process may take to exit.
+	killTimeout = time.Second
 )
 
-// Process is a plugin that runs. Its calls may be made concurrently; each
-// ends with the earlier of its context and the call limit.
+// Process is a running plugin. Its methods are safe for concurrent use. Each call is
+// limited by its context and by Settings.CallTimeout.
 type Process struct {
-	source   Source
-	settings Settings
-	binary   binary
-	dir      string
-	mark     mark
-	family   *family         // nil: it did not come so far
-	swept    <-chan struct{} // what dead hosts left
-	over     atomic.Pointer[LimitError]
-	owner    *flock.Flock // of dir
-	log      *stderrLog
-	client   *goplugin.Client
-	child    atomic.Pointer[child] // there as soon as go-plugin wants to start it
+	source        Source
+	settings      Settings
+	binary        binary
+	dir           string
+	marker        marker
+	tree          *processTree    // nil if the start failed early
+	orphansKilled <-chan struct{} // closed when the cleanup after dead hosts is done
+	limitErr      atomic.Pointer[LimitError]
+	dirLock       *flock.Flock
+	log           *stderrLog
+	client        *goplugin.Client
+	child         atomic.Pointer[child] // set when go-plugin creates the runner
 
 	launching sync.WaitGroup
 	watching  sync.WaitGroup
 	service   wire.PluginClient
 
-	description                plugins.Description
-	checks, confirms, performs bool
+	description                      plugins.Description
+	hasCheck, hasConfirm, hasPerform bool
 
-	life     context.Context // ends when the host stops the process
-	end      context.CancelCauseFunc
-	stopping sync.Once
-	stopErr  error
+	lifetime    context.Context // cancelled when the host stops the process
+	endLifetime context.CancelCauseFunc
+	stopOnce    sync.Once
+	stopErr     error
 }
 
-// Describe gives what the plugin said of itself at its start.
+// Describe returns the description that the plugin gave at startup.
 func (p *Process) Describe() plugins.Description { return p.description }
 
-// Confirms tells whether the plugin can confirm actions.
-func (p *Process) Confirms() bool { return p.confirms }
+// Confirms reports whether the plugin implements Confirm.
+func (p *Process) Confirms() bool { return p.hasConfirm }
 
-// Performs tells whether the plugin can perform custom actions.
-func (p *Process) Performs() bool { return p.performs }
+// Performs reports whether the plugin implements Perform.
+func (p *Process) Performs() bool { return p.hasPerform }
 
-// SHA256 gives the hash of the file that runs, in lower-case hex.
+// SHA256 returns the hash of the plugin's executable in lower-case hex.
 func (p *Process) SHA256() string { return p.binary.sha256 }
 
-// Protocol gives the version of the protocol that it and this program speak
-// with each other.
+// Protocol returns the negotiated protocol version.
 func (p *Process) Protocol() int { return p.client.NegotiatedVersion() }
 
-// PID gives the number of the process.
+// PID returns the process ID.
 func (p *Process) PID() int {
 	c := p.child.Load()
 	c.mu.Lock()
@@ -75,31 +75,30 @@ func (p *Process) PID() int {
 	return c.pid
 }
 
-// Exited is closed when the process is gone, whoever ended it.
+// Exited returns a channel that is closed when the process has exited.
 func (p *Process) Exited() <-chan struct{} { return p.child.Load().exited }
 
-// Stop ends the plugin: it is asked to go, and killed with all its group when
-// it has not gone within the stop limit. Calls under way end with ErrStopped.
-// Stop may be called again; its error says what could not be ended.
+// Stop asks the plugin to exit, and kills it and its descendants if it has not done so
+// within Settings.StopTimeout. Running calls return ErrStopped. Stop may be called more
+// than once. Its error describes anything that could not be cleaned up.
 func (p *Process) Stop() error {
-	p.stopping.Do(func() { p.stopErr = p.stop(p.settings.StopLimit) })
+	p.stopOnce.Do(func() { p.stopErr = p.stop(p.settings.StopLimit) })
 	return p.stopErr
 }
 
-// stop gives the process so long to end by itself.
-func (p *Process) stop(patience time.Duration) error {
-	p.end(ErrStopped)
+func (p *Process) stop(grace time.Duration) error {
+	p.endLifetime(ErrStopped)
 	p.watching.Wait()
 	var err error
-	if p.family != nil {
-		err = p.endFamily(patience)
-		p.family.release()
-		<-p.swept // bounded by itself
+	if p.tree != nil {
+		err = p.terminate(grace)
+		p.tree.release()
+		<-p.orphansKilled // has its own timeout
 	}
 	p.log.close()
 	p.binary.close()
-	if p.owner != nil {
-		_ = p.owner.Unlock() // it is about to be removed
+	if p.dirLock != nil {
+		_ = p.dirLock.Unlock() // the directory is about to be removed
 	}
 	if p.dir != "" {
 		if rmErr := os.RemoveAll(p.dir); rmErr != nil && err == nil {
@@ -109,49 +108,76 @@ func (p *Process) stop(patience time.Duration) error {
 	return err
 }
 
-// endFamily asks the process to end, and kills it and what it started when it
-// does not. The library's Kill knows no bound on a process that hangs or is
-// stopped, so it has a goroutine.
-func (p *Process) endFamily(patience time.Duration) error {
-	p.family.look() // while all have their parents yet
-	gone := make(chan struct{})
+// terminate asks the process to exit and kills the whole tree after grace. go-plugin's
+// Kill can block on a hung or stopped process, so it runs in a goroutine.
+func (p *Process) terminate(grace time.Duration) error {
+	p.tree.scan() // record descendants while their parents are alive
+	done := make(chan struct{})
 	go func() {
-		defer close(gone)
+		defer close(done)
 		p.launching.Wait()
 		if p.client != nil {
 			p.client.Kill()
 		}
 	}()
 	c := p.child.Load()
-	if !within(patience, gone) {
-		p.family.look()
+	if !waitFor(grace, done) {
+		p.tree.scan()
 		if c != nil {
 			c.killGroup()
 		}
-		_ = p.family.end(killLimit) // before the wait: who left the group may hold the pipes
+		_ = p.tree.killDescendants(killTimeout) // a process outside the group may hold the pipes that Kill waits on
 	}
 	var err error
-	if !within(killLimit, gone) {
-		err = fmt.Errorf("plugin %s: its process does not end though it was killed", p.source.Name)
+	if !waitFor(killTimeout, done) {
+		err = fmt.Errorf("plugin %s: the process did not exit after being killed", p.source.Name)
 	}
-	if left := p.family.end(killLimit); left != nil && err == nil { // with those of its last moments
-		err = fmt.Errorf("plugin %s: %w", p.source.Name, left)
+	if killErr := p.tree.killDescendants(killTimeout); killErr != nil && err == nil { // includes processes started during shutdown
+		err = fmt.Errorf("plugin %s: %w", p.source.Name, killErr)
 	}
 	if c != nil {
-		c.ended(drainLimit)
-		c.letGo()
+		c.waitExit(drainTimeout)
+		c.closeLifeline()
 	}
 	return err
 }
 
-// within waits for the channel, but no longer than limit.
-func within(limit time.Duration, done <-chan struct{}) bool {
-	timer := time.NewTimer(limit)
+// waitFor reports whether done is closed within timeout.
+func waitFor(timeout time.Duration, done <-chan struct{}) bool {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-done:
 		return true
 	case <-timer.C:
 		return false
+	}
+}
+
+// memoryPollInterval is how often a plugin's memory is measured. Faster growth must be
+// limited by the system (ulimit, systemd's MemoryMax).
+const memoryPollInterval = 200 * time.Millisecond
+
+// watchMemory kills the plugin if it exceeds Settings.MaxMemory. Each poll also records
+// new descendants while their parentage is still visible.
+func (p *Process) watchMemory() {
+	ticker := time.NewTicker(memoryPollInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-p.lifetime.Done():
+			return
+		case <-ticker.C:
+		}
+		used := p.tree.residentBytes()
+		if used <= p.settings.MaxMemory {
+			continue
+		}
+		p.limitErr.Store(&LimitError{Plugin: p.source.Name, What: "bytes of resident memory", Limit: p.settings.MaxMemory, Got: used})
+		if c := p.child.Load(); c != nil {
+			c.killGroup()
+		}
+		_ = p.tree.killDescendants(killTimeout) // Stop reports survivors
+		return
 	}
 }

@@ -13,20 +13,18 @@ import (
 	"syscall"
 )
 
-// This file reads /proc (proc(5)). What is there may be gone at the next
-// look, and a process writes its own name: nothing is taken for granted.
+// This file reads /proc (proc(5)). A process can exit between any two reads and controls
+// its own name, so all input is validated.
 
-// proc is one process. Its number and its start together are its own; the
-// number alone may be another's later.
+// proc is a process. PIDs are reused, so its identity is pid and start together.
 type proc struct {
 	pid, parent, group, session int
-	start                       uint64 // in ticks since the system started
+	start                       uint64 // clock ticks since boot
 	zombie                      bool
 }
 
-var errNoProc = errors.New("no line of /proc/PID/stat")
+var errInvalidStat = errors.New("invalid /proc/PID/stat line")
 
-// readProc looks at one process.
 func readProc(pid int) (proc, error) {
 	line, err := os.ReadFile(procPath(pid, "stat"))
 	if err != nil {
@@ -35,76 +33,76 @@ func readProc(pid int) (proc, error) {
 	return parseStat(line)
 }
 
-// parseStat reads /proc/PID/stat. The second field is the program's name in
-// parentheses and may hold blanks and parentheses itself.
+// parseStat parses /proc/PID/stat. The second field is the program name in parentheses,
+// which may itself contain spaces and parentheses.
 func parseStat(line []byte) (proc, error) {
-	open, shut := bytes.IndexByte(line, '('), bytes.LastIndexByte(line, ')')
-	if open < 1 || shut < open {
-		return proc{}, errNoProc
+	lparen, rparen := bytes.IndexByte(line, '('), bytes.LastIndexByte(line, ')')
+	if lparen < 1 || rparen < lparen {
+		return proc{}, errInvalidStat
 	}
-	const start = 22 - 3 // fields[0] is the third
-	fields := strings.Fields(string(line[shut+1:]))
+	const start = 22 - 3 // field 22; fields[0] is field 3
+	fields := strings.Fields(string(line[rparen+1:]))
 	if len(fields) <= start {
-		return proc{}, errNoProc
+		return proc{}, errInvalidStat
 	}
 	p := proc{zombie: fields[0] == "Z" || fields[0] == "X"}
 	for _, n := range []struct {
 		to   *int
 		from string
 	}{
-		{&p.pid, strings.TrimSpace(string(line[:open]))}, {&p.parent, fields[1]}, {&p.group, fields[2]}, {&p.session, fields[3]},
+		{&p.pid, strings.TrimSpace(string(line[:lparen]))}, {&p.parent, fields[1]}, {&p.group, fields[2]}, {&p.session, fields[3]},
 	} {
 		var err error
 		if *n.to, err = strconv.Atoi(n.from); err != nil || *n.to < 0 {
-			return proc{}, errNoProc
+			return proc{}, errInvalidStat
 		}
 	}
 	var err error
 	if p.start, err = strconv.ParseUint(fields[start], 10, 64); err != nil || p.pid == 0 {
-		return proc{}, errNoProc
+		return proc{}, errInvalidStat
 	}
 	return p, nil
 }
 
-// maxEnviron is how much of an environment is read: Linux allows as much as
-// this unless the limit of the stack was raised.
+// maxEnviron limits how much of an environment is read. It is the Linux maximum at the
+// default stack limit.
 const maxEnviron = 2 << 20
 
-// readMark gives a process's mark, empty without one. It fails for a process
-// whose environment may not be read, which is another user's as a rule. Of one
-// that is just being started it is that of its parent.
-func readMark(pid int) (mark, error) {
+// readMarker returns a process's marker, which may be empty. It fails if the environment
+// is unreadable, usually because the process belongs to another user. Between fork and
+// exec, a process has its parent's marker.
+func readMarker(pid int) (marker, error) {
 	file, err := os.Open(procPath(pid, "environ"))
 	if err != nil {
-		return mark{}, err
+		return marker{}, err
 	}
 	defer file.Close()
 	environ, err := io.ReadAll(io.LimitReader(file, maxEnviron))
 	if err != nil {
-		return mark{}, err
+		return marker{}, err
 	}
-	return parseMark(environ), nil
+	return parseMarker(environ), nil
 }
 
-// children lists the processes that a process has started, or was given by
-// the system because whoever started them is gone. A list that is read while
-// one of them ends may lack others: who needs all looks twice (proc(5)).
+// children returns the children of a process, including adopted ones. The list may be
+// incomplete if a child exits meanwhile (proc(5)), so callers that need all of them scan
+// twice.
 func children(pid int) []int {
-	tasks, err := names(procPath(pid, "task"))
+	tasks, err := readDirNames(procPath(pid, "task"))
 	if err != nil {
 		return nil
 	}
 	var all []int
 	for _, task := range tasks {
-		numbers, err := os.ReadFile(procPath(pid, "task/"+task+"/children"))
-		if err != nil && listed() {
-			continue // a thread that has ended; its children are another's
+		pids, err := os.ReadFile(procPath(pid, "task/"+task+"/children"))
+		if err != nil && hasChildrenFile() {
+			continue // the thread has exited and its children were reparented
 		}
 		if err != nil {
-			return childrenOf(pid)
+			return childrenByScan(pid)
 		}
-		for number := range strings.FieldsSeq(string(numbers)) {
-			if child, err := strconv.Atoi(number); err == nil {
+		for field := range strings.FieldsSeq(string(pids)) {
+			if child, err := strconv.Atoi(field); err == nil {
 				all = append(all, child)
 			}
 		}
@@ -112,18 +110,17 @@ func children(pid int) []int {
 	return all
 }
 
-// listed tells whether the kernel lists the children of a process
-// (CONFIG_PROC_CHILDREN).
-var listed = sync.OnceValue(func() bool {
+// hasChildrenFile reports whether the kernel has CONFIG_PROC_CHILDREN.
+var hasChildrenFile = sync.OnceValue(func() bool {
 	self := strconv.Itoa(os.Getpid())
 	_, err := os.Stat(procPath(os.Getpid(), "task/"+self+"/children"))
 	return err == nil
 })
 
-// childrenOf does the same on a kernel without lists of children.
-func childrenOf(parent int) []int {
+// childrenByScan is the fallback for kernels without CONFIG_PROC_CHILDREN.
+func childrenByScan(parent int) []int {
 	var all []int
-	for pid := range allProcs() {
+	for pid := range allPIDs() {
 		if p, err := readProc(pid); err == nil && p.parent == parent {
 			all = append(all, pid)
 		}
@@ -131,10 +128,10 @@ func childrenOf(parent int) []int {
 	return all
 }
 
-// allProcs gives the numbers of all processes that can be seen.
-func allProcs() func(yield func(int) bool) {
+// allPIDs iterates over all visible processes.
+func allPIDs() func(yield func(int) bool) {
 	return func(yield func(int) bool) {
-		all, _ := names("/proc") // without it nothing is known
+		all, _ := readDirNames("/proc") // without /proc the list is empty
 		for _, name := range all {
 			if pid, err := strconv.Atoi(name); err == nil && !yield(pid) {
 				return
@@ -143,8 +140,7 @@ func allProcs() func(yield func(int) bool) {
 	}
 }
 
-// descendants gives the living processes under those of the given numbers,
-// without them.
+// descendants returns all descendants of roots, excluding the roots.
 func descendants(roots ...int) []proc {
 	var found []proc
 	for queue := roots; len(queue) > 0; queue = queue[1:] {
@@ -158,9 +154,8 @@ func descendants(roots ...int) []proc {
 	return found
 }
 
-// resident gives the bytes of memory that a process has in use, shared ones
-// included.
-func resident(pid int) int64 {
+// residentBytes returns the resident memory of a process, including shared pages.
+func residentBytes(pid int) int64 {
 	line, err := os.ReadFile(procPath(pid, "statm"))
 	if err != nil {
 		return 0
@@ -172,8 +167,7 @@ func resident(pid int) int64 {
 	return pages * int64(os.Getpagesize())
 }
 
-// mine tells whether a process runs under our user.
-func mine(pid int) bool {
+func runsAsCurrentUser(pid int) bool {
 	info, err := os.Stat(procPath(pid, ""))
 	if err != nil {
 		return false
@@ -182,16 +176,16 @@ func mine(pid int) bool {
 	return ok && stat.Uid == uint32(os.Geteuid())
 }
 
-// end kills exactly the process that was looked at: the handle is that of
-// whoever has the number now, and its start says whether that is the one.
-func (p proc) end() {
+// kill kills p, unless its PID has been reused. It opens a process handle first and then
+// compares the start time, which leaves no race.
+func (p proc) kill() {
 	handle, err := os.FindProcess(p.pid)
 	if err != nil {
 		return
 	}
 	defer func() { _ = handle.Release() }()
 	if now, err := readProc(p.pid); err == nil && now.start == p.start {
-		_ = handle.Kill() // gone already: as it should be
+		_ = handle.Kill() // it may have exited already
 	}
 }
 

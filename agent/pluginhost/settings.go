@@ -3,36 +3,36 @@ package pluginhost
 import (
 	"cmp"
 	"log/slog"
+	"os"
+	"slices"
 	"time"
 )
 
-// Settings bound what a plugin may take. The zero value of a field stands
-// for its default.
+// Settings limits the resources of a plugin. A zero field selects the default.
 type Settings struct {
-	StartLimit   time.Duration // launch, handshake and description; default 10 s
-	CallLimit    time.Duration // one call, where its context ends no earlier; default 10 min
-	StopLimit    time.Duration // until it is killed; default 2 s
-	MaxMessage   int           // bytes of one message from the plugin; default 4 MiB
-	MaxResult    int64         // bytes of one plan in memory; default 512 MiB
-	MaxQuestions int           // that are being answered at a time, for each call; default 32
-	MaxAsked     int           // questions of one call, its commands among them; default 100000
-	MaxMemory    int64         // resident bytes of the plugin and all that it started, looked at several times a second; default 2 GiB
-	LogRate      int           // log records and lines on standard error a second, ten times as many at once; what is over is counted; default 200
-	Env          []string      // names of the variables that it inherits; default those of DefaultEnv
-	SocketBase   string        // where its socket directory is made; default the temporary directory if that is short enough, else /tmp where there is one
-	Log          slog.Handler  // for what it writes to standard error; default none
-	Stdout       func(string)  // gets each line that it writes to standard output after the handshake too, one at a time; default none
+	StartTimeout                                            time.Duration // launch, handshake and Describe; default 10 s
+	CallLimit/*rename:CallLimit:CallTimeout*/ time.Duration // one call; default 10 min
+	StopLimit/*rename:StopLimit:StopTimeout*/ time.Duration // grace period before the kill; default 2 s
+	MaxMessageSize                                          int          // bytes of one message from the plugin; default 4 MiB
+	MaxPlanSize                                             int64        // bytes of one plan in memory; default 512 MiB
+	MaxConcurrentQueries                                    int          // per call; default 32
+	MaxQueries                                              int          // queries and commands per call; default 100000
+	MaxMemory                                               int64        // resident bytes of the plugin and its descendants; default 2 GiB
+	LogRate                                                 int          // log records per second, with bursts of ten times that; default 200
+	Env                                                     []string     // names of inherited variables; default [DefaultEnv]
+	SocketBase                                              string       // parent of the socket directory; default os.TempDir, or /tmp if that is too long
+	Log                                                     slog.Handler // receives the plugin's standard error; optional
+	Stdout                                                  func(string) // receives each line of standard output after the handshake; optional
 }
 
-// withDefaults fills in what is not set.
 func (s Settings) withDefaults() Settings {
-	s.StartLimit = cmp.Or(s.StartLimit, 10*time.Second)
+	s.StartTimeout = cmp.Or(s.StartTimeout, 10*time.Second)
 	s.CallLimit = cmp.Or(s.CallLimit, 10*time.Minute)
 	s.StopLimit = cmp.Or(s.StopLimit, 2*time.Second)
-	s.MaxMessage = cmp.Or(s.MaxMessage, 4<<20)
-	s.MaxResult = cmp.Or(s.MaxResult, 512<<20)
-	s.MaxQuestions = cmp.Or(s.MaxQuestions, 32)
-	s.MaxAsked = cmp.Or(s.MaxAsked, 100_000)
+	s.MaxMessageSize = cmp.Or(s.MaxMessageSize, 4<<20)
+	s.MaxPlanSize = cmp.Or(s.MaxPlanSize, 512<<20)
+	s.MaxConcurrentQueries = cmp.Or(s.MaxConcurrentQueries, 32)
+	s.MaxQueries = cmp.Or(s.MaxQueries, 100_000)
 	s.MaxMemory = cmp.Or(s.MaxMemory, 2<<30)
 	s.LogRate = cmp.Or(s.LogRate, 200)
 	if s.Env == nil {
@@ -42,4 +42,26 @@ func (s Settings) withDefaults() Settings {
 		s.Log = slog.DiscardHandler
 	}
 	return s
+}
+
+// DefaultEnv returns the names of the variables that a plugin inherits by default: paths,
+// locale and time zone. None of them holds a secret.
+func DefaultEnv() []string {
+	return []string{
+		"PATH", "HOME", "USER", "LOGNAME", "LANG", "LC_ALL", "LC_CTYPE", "LC_MESSAGES", "TZ", "TMPDIR",
+		// Windows programs need these to open sockets and files.
+		"SYSTEMROOT", "SYSTEMDRIVE", "WINDIR", "USERPROFILE", "TEMP", "TMP", "PATHEXT",
+	}
+}
+
+// environment returns NAME=VALUE for each allowed variable that is set, followed by
+// added.
+func environment(allowed []string, added ...string) []string {
+	env := make([]string, 0, len(allowed)+len(added))
+	for _, name := range allowed {
+		if value, ok := os.LookupEnv(name); ok {
+			env = append(env, name+"="+value)
+		}
+	}
+	return slices.Concat(env, added)
 }

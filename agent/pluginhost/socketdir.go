@@ -4,48 +4,176 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
+	"sync"
 	"syscall"
+	"time"
+
+	"github.com/gofrs/flock"
 )
 
-// socketName is the length of the longest name that go-plugin gives its
-// socket: "plugin" and a number of up to ten digits, with the slash before
-// it. dirName is that of the directory made for one plugin.
+// Maximum lengths of the last two elements of a socket path, each with its leading slash.
+// go-plugin names the socket "plugin" plus up to ten digits.
 const (
-	socketName = 17
-	dirName    = len("/mqhk-") + 10
+	socketNameLen = 17
+	dirNameLen    = len("/mqhk-") + 10
 )
 
-// maxSocketPath is the length of the longest path of a socket on this system:
-// 107 on Linux, 103 on macOS.
+// maxSocketPath is the maximum length of a socket path: 107 on Linux, 103 on macOS.
 const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
-// socketDir makes a directory for the socket of one plugin, open to nobody
-// else. A path that is too long would fail only at times, by the digits that
-// the library draws (case 76), so it is measured first.
-func socketDir(base string) (string, error) {
-	named := base != ""
-	base, err := filepath.Abs(cmp.Or(base, os.TempDir())) // the plugin is told of it
+// makeSocketDir creates a private directory for one plugin's socket. It checks the
+// worst-case path length first, because the random digits would otherwise make a long
+// path fail only intermittently.
+func makeSocketDir(base string) (string, error) {
+	explicit := base != ""
+	base, err := filepath.Abs(cmp.Or(base, os.TempDir())) // the path is passed to the plugin
 	if err != nil {
-		return "", fmt.Errorf("making a socket directory: %w", err)
+		return "", fmt.Errorf("creating a socket directory: %w", err)
 	}
-	if !named && !shortEnough(base) && runtime.GOOS != "windows" { // there is no /tmp
+	if !explicit && !fitsSocketPath(base) && runtime.GOOS != "windows" { // Windows has no /tmp
 		base = "/tmp"
 	}
-	if !shortEnough(base) {
-		return "", fmt.Errorf("the socket directory %s is too long: with %d characters for the socket it has %d, and %d is the limit here",
-			base, dirName+socketName, len(base)+dirName+socketName, maxSocketPath)
+	if !fitsSocketPath(base) {
+		return "", fmt.Errorf("socket directory %s is too long: with %d characters for the socket the path has %d, and the limit is %d",
+			base, dirNameLen+socketNameLen, len(base)+dirNameLen+socketNameLen, maxSocketPath)
 	}
 	dir, err := os.MkdirTemp(base, "mqhk-") // 0700
-	if !named && runtime.GOOS == "linux" && errors.Is(err, syscall.ENOSPC) {
-		return socketDir("/dev/shm") // plan --need must work when the disk is full
+	if !explicit && runtime.GOOS == "linux" && errors.Is(err, syscall.ENOSPC) {
+		return makeSocketDir("/dev/shm") // plan --need must work when the disk is full
 	}
 	if err != nil {
-		return "", fmt.Errorf("making a socket directory: %w", err)
+		return "", fmt.Errorf("creating a socket directory: %w", err)
 	}
 	return dir, nil
 }
 
-func shortEnough(base string) bool { return len(base)+dirName+socketName <= maxSocketPath }
+func fitsSocketPath(base string) bool { return len(base)+dirNameLen+socketNameLen <= maxSocketPath }
+
+const (
+	// lockName is the file that a host keeps locked in its socket directory. The system
+	// releases the lock however the host exits. The file is created as tempLockName and
+	// renamed once it is locked.
+	lockName     = "owner"
+	tempLockName = "owner.new"
+	// sweepAfter is the minimum age for removing a directory that may just not be locked
+	// yet: one without a lock file, or any on a platform that cannot rename open files.
+	sweepAfter = time.Minute
+)
+
+const canRenameOpenFiles = runtime.GOOS != "windows"
+
+// lockSocketDir marks dir as belonging to a running host.
+func lockSocketDir(dir string) (*flock.Flock, error) {
+	tempPath, finalPath := filepath.Join(dir, tempLockName), filepath.Join(dir, lockName)
+	if !canRenameOpenFiles {
+		tempPath = finalPath
+	}
+	lock := flock.New(tempPath, flock.SetPermissions(0o600))
+	_, err := lock.TryLock()
+	if err == nil && canRenameOpenFiles {
+		err = os.Rename(tempPath, finalPath)
+	}
+	if err != nil {
+		_ = lock.Unlock()
+		return nil, fmt.Errorf("locking the socket directory %s: %w", dir, err)
+	}
+	return lock, nil
+}
+
+// socketDirName matches the names that makeSocketDir creates.
+var socketDirName = regexp.MustCompile(`^mqhk-[0-9]+$`)
+
+// sweep removes the siblings of ownDir that belong to dead hosts, and kills the processes
+// that carry their marker. Errors are ignored, because a leftover directory is harmless.
+func sweep(ownDir string, now time.Time) {
+	base, ownName := filepath.Split(ownDir)
+	root, err := os.OpenRoot(base)
+	if err != nil {
+		return
+	}
+	defer root.Close()
+	entries, _ := readDirNames(base) // on error, nothing is swept
+	for _, name := range entries {
+		dir := filepath.Join(base, name)
+		if name == ownName || !isOwnSocketDir(dir) {
+			continue
+		}
+		info, err := root.Lstat(name)
+		old := err == nil && now.Sub(info.ModTime()) >= sweepAfter
+		switch {
+		case isAbandoned(dir) && (canRenameOpenFiles || old):
+			killOrphans(func(m marker) bool { return m.dir == dir })
+		case old && wasNeverLocked(dir):
+		default:
+			continue
+		}
+		_ = root.RemoveAll(name) // does not follow symbolic links
+	}
+}
+
+// isOwnSocketDir reports whether dir was created by a host of the current user. The
+// temporary directory is shared, so the name alone proves nothing.
+func isOwnSocketDir(dir string) bool {
+	info, err := os.Lstat(dir)
+	return err == nil && info.IsDir() && ownedWithMode(info, 0o700) && socketDirName.MatchString(filepath.Base(dir))
+}
+
+// isAbandoned reports whether dir is a socket directory whose lock is not held.
+func isAbandoned(dir string) bool {
+	return isOwnSocketDir(dir) && isUnlocked(filepath.Join(dir, lockName))
+}
+
+// wasNeverLocked reports whether the host was killed before it locked dir. A directory
+// that has just been created looks the same.
+func wasNeverLocked(dir string) bool {
+	entries, err := readDirNames(dir)
+	if err != nil {
+		return false
+	}
+	return len(entries) == 0 || len(entries) == 1 && entries[0] == tempLockName && isUnlocked(filepath.Join(dir, tempLockName))
+}
+
+// isUnlocked reports whether a lock file exists and is not locked. It does not open
+// anything that a host would not have created, such as a link or a FIFO.
+func isUnlocked(name string) bool {
+	info, err := os.Lstat(name)
+	if err != nil || !info.Mode().IsRegular() || !ownedWithMode(info, 0o600) {
+		return false
+	}
+	lock := flock.New(name, flock.SetFlag(os.O_RDWR|safeOpenFlags))
+	ok, err := lock.TryLock()
+	if err != nil || !ok {
+		return false
+	}
+	_ = lock.Unlock() // some platforms cannot remove open files
+	return true
+}
+
+func readDirNames(path string) ([]string, error) {
+	dir, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	return dir.Readdirnames(-1)
+}
+
+// killOrphansOnce kills, once per process, the plugins of dead hosts whose socket
+// directory is elsewhere or has been removed. It runs in the background; Stop waits for
+// the returned channel.
+var killOrphansOnce = sync.OnceValue(func() <-chan struct{} {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		killOrphans(func(m marker) bool {
+			_, err := os.Lstat(m.dir)
+			return errors.Is(err, fs.ErrNotExist) || isAbandoned(m.dir)
+		})
+	}()
+	return done
+})

@@ -3,7 +3,6 @@ package pluginhost
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -17,20 +16,18 @@ import (
 	"github.com/hashicorp/go-plugin/runner"
 	"google.golang.org/grpc"
 
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// windowSize is how many bytes of one stream may be under way before they are
-// read: four parts of a plan.
+// windowSize is the flow-control window of one stream in bytes.
 const windowSize = 4 * wire.PartSize
 
-// Start launches a plugin and asks it what it is. The caller stops the
-// process when the run is over, and never uses it again.
+// Start launches a plugin and reads its description. The caller must stop the process
+// when the run is over.
 //
-// Its error is ErrInsidePlugin, the context's, or a *StartError that holds
-// what the plugin wrote; nothing is left behind then.
+// The error is ErrInsidePlugin, the context's error, or a *StartError that includes the
+// plugin's output. A failed start leaves no process or directory behind.
 func Start(ctx context.Context, source Source, settings Settings) (*Process, error) {
 	settings = settings.withDefaults()
 	if _, inside := os.LookupEnv(serve.Handshake().MagicCookieKey); inside {
@@ -38,7 +35,7 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 	}
 	p := &Process{source: source, settings: settings, log: newStderrLog(settings.Log, source.Name, settings.LogRate)}
 	p.log.stdout = settings.Stdout
-	p.life, p.end = context.WithCancelCause(context.Background())
+	p.lifetime, p.endLifetime = context.WithCancelCause(context.Background())
 	err := p.prepare()
 	if err == nil {
 		err = p.launch(ctx)
@@ -49,82 +46,77 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 	if err == nil {
 		return p, nil
 	}
-	return nil, p.failedStart(ctx, err)
+	return nil, p.abortStart(ctx, err)
 }
 
-// prepare settles what is run and where it is spoken to.
+// prepare verifies the executable and creates the socket directory and the client.
 func (p *Process) prepare() (err error) {
-	if p.binary, err = find(p.source, cmp.Or(p.settings.SocketBase, os.TempDir())); err != nil {
+	if p.binary, err = openSource(p.source, cmp.Or(p.settings.SocketBase, os.TempDir())); err != nil {
 		return err
 	}
 	if want := p.source.SHA256; want != "" && want != p.binary.sha256 {
 		return &HashError{Path: p.binary.path, Got: p.binary.sha256, Want: want}
 	}
 	if p.binary.sha256 == "" {
-		p.launching.Go(func() { _, _ = SelfHash() }) // beside the start, which asks for it
+		p.launching.Go(func() { _, _ = SelfHash() }) // compute it in parallel; Start needs it later
 	}
-	if p.dir, err = socketDir(p.settings.SocketBase); err != nil {
+	if p.dir, err = makeSocketDir(p.settings.SocketBase); err != nil {
 		return err
 	}
-	if p.owner, err = own(p.dir); err != nil {
+	if p.dirLock, err = lockSocketDir(p.dir); err != nil {
 		return err
 	}
 	sweep(p.dir, time.Now())
-	p.swept = firstSweep()
-	p.mark = mark{dir: p.dir, host: hostName()}
-	p.family = newFamily(p.mark)
-	p.watching.Go(p.watch)
-	trust, told, err := mutualTLS()
-	if err != nil {
-		return err
-	}
-	p.client = goplugin.NewClient(p.clientConfig(trust, told))
+	p.orphansKilled = killOrphansOnce()
+	p.marker = marker{dir: p.dir, host: hostID()}
+	p.tree = newProcessTree(p.marker)
+	p.watching.Go(p.watchMemory)
+	p.client = goplugin.NewClient(p.clientConfig())
 	return nil
 }
 
-func (p *Process) clientConfig(trust *tls.Config, told string) *goplugin.ClientConfig {
+func (p *Process) clientConfig() *goplugin.ClientConfig {
 	return &goplugin.ClientConfig{
 		HandshakeConfig:  serve.Handshake(),
 		VersionedPlugins: serve.Versions(nil),
 		RunnerFunc: func(_ hclog.Logger, cmd *exec.Cmd, _ string) (runner.Runner, error) {
-			env := environment(p.settings.Env, slices.Concat(p.source.Env, cmd.Env, p.mark.environment(), []string{serve.EnvCertificate + "=" + told})...)
-			c := newChild(p.source, p.binary, env, p.dir, p.log, p.family)
+			env := environment(p.settings.Env, slices.Concat(p.source.Env, cmd.Env, p.marker.environment())...)
+			c := newChild(p.source, p.binary, env, p.dir, p.log, p.tree)
 			p.child.Store(c)
-			return c, context.Cause(p.life) // stop ends the life before it looks for the child
+			return c, context.Cause(p.lifetime) // stop cancels lifetime before it loads child
 		},
 		UnixSocketConfig: &goplugin.UnixSocketConfig{TempDir: p.dir},
-		StartTimeout:     p.settings.StartLimit + time.Second, // launch has the limit
-		SyncStdout:       &lineWriter{emit: p.log.printed},
-		SyncStderr:       &lineWriter{emit: p.log.line},
+		StartTimeout:     p.settings.StartTimeout + time.Second, // launch enforces the timeout
+		SyncStdout:       &lineWriter{emit: p.log.addStdoutLine},
+		SyncStderr:       &lineWriter{emit: p.log.addLine},
 		AllowedProtocols: []goplugin.Protocol{goplugin.ProtocolGRPC},
-		// Its parser of log lines panics on what it does not expect, unless it
-		// is switched off.
+		// go-plugin's log parser panics on unexpected input unless logging is off.
 		Logger:      hclog.New(&hclog.LoggerOptions{Level: hclog.Off, Output: io.Discard}),
-		TLSConfig:   trust,
+		AutoMTLS:    true,
 		SkipHostEnv: true,
 		GRPCDialOptions: []grpc.DialOption{
-			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(p.settings.MaxMessage), grpc.MaxCallSendMsgSize(serve.MaxMessage)),
+			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(p.settings.MaxMessageSize), grpc.MaxCallSendMsgSize(serve.MaxMessage)),
 			grpc.WithInitialWindowSize(windowSize),
 			grpc.WithInitialConnWindowSize(4 * windowSize),
 		},
 	}
 }
 
-// launch starts the process, shakes hands and gets the description, all
-// within the start limit. The library's own calls know no deadline, so they
-// have a goroutine; killing the process ends it.
+// launch starts the process, completes the handshake and reads the description within the
+// start timeout. go-plugin's calls take no deadline, so they run in a goroutine, which
+// ends when the process is killed.
 func (p *Process) launch(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, p.settings.StartLimit,
-		fmt.Errorf("it did not say what it is within %s", p.settings.StartLimit))
+	ctx, cancel := context.WithTimeoutCause(ctx, p.settings.StartTimeout,
+		fmt.Errorf("plugin handshake timed out after %s", p.settings.StartTimeout))
 	defer cancel()
 	done := make(chan error, 1)
 	p.launching.Go(func() { done <- p.connect(ctx) })
 	select {
 	case err := <-done:
-		if err != nil && overdue(ctx) {
-			awaitOwn(ctx)
+		if err != nil && pastDeadline(ctx) {
+			awaitDeadline(ctx)
 		}
-		if err != nil && ctx.Err() != nil { // both at a time
+		if err != nil && ctx.Err() != nil { // prefer the timeout to the error it caused
 			return context.Cause(ctx)
 		}
 		return err
@@ -136,7 +128,7 @@ func (p *Process) launch(ctx context.Context) error {
 func (p *Process) connect(ctx context.Context) error {
 	protocol, err := p.client.Client()
 	if err != nil {
-		return errors.New(clean(err.Error(), maxLine))
+		return errors.New(sanitize(err.Error(), maxLine))
 	}
 	service, err := protocol.Dispense(serve.ServiceName)
 	if err != nil {
@@ -144,39 +136,34 @@ func (p *Process) connect(ctx context.Context) error {
 	}
 	client, ok := service.(wire.PluginClient)
 	if !ok {
-		return fmt.Errorf("connecting gave a %T", service)
+		return fmt.Errorf("unexpected service type %T", service)
 	}
 	reply, err := client.Describe(ctx, &wire.DescribeRequest{})
 	if err != nil {
-		return fmt.Errorf("asking what it is: %s", clean(err.Error(), maxLine))
+		return fmt.Errorf("requesting the description: %s", sanitize(err.Error(), maxLine))
 	}
 	description, err := wire.DecodeDescription(reply)
 	if err != nil {
-		return fmt.Errorf("reading what it is: %w", err)
+		return fmt.Errorf("decoding the description: %w", err)
 	}
 	if p.source.Name != "" && description.Name != p.source.Name {
-		return fmt.Errorf("it says that its name is %q", clean(description.Name, 100))
+		return fmt.Errorf("the plugin reports its name as %q", sanitize(description.Name, 100))
 	}
-	p.ready(client, description, reply)
+	p.service, p.description = client, description
+	p.hasCheck, p.hasConfirm, p.hasPerform = reply.GetHasCheck(), reply.GetHasConfirm(), reply.GetHasPerform()
 	return nil
 }
 
-// ready makes the process usable.
-func (p *Process) ready(client wire.PluginClient, description plugins.Description, reply *wire.DescribeReply) {
-	p.service, p.description = client, description
-	p.checks, p.confirms, p.performs = reply.GetChecks(), reply.GetConfirms(), reply.GetPerforms()
-}
-
-// failedStart ends what was begun and says what it left.
-func (p *Process) failedStart(ctx context.Context, err error) error {
+// abortStart cleans up after a failed start and returns the error to report.
+func (p *Process) abortStart(ctx context.Context, err error) error {
 	failure := &StartError{Plugin: p.source.Name, Err: err}
-	if c := p.child.Load(); c != nil && p.life.Err() == nil {
-		// Where it is about to end by itself, how it went is worth more.
-		failure.Exit, _ = c.ended(lastWords)
+	if c := p.child.Load(); c != nil && p.lifetime.Err() == nil {
+		// If the process is exiting by itself, its status is the most useful detail.
+		failure.Exit, _ = c.waitExit(exitWait)
 	}
-	p.stopping.Do(func() { p.stopErr = p.stop(0) }) //nolint:contextcheck // it ends whatever ctx says
-	if over := p.over.Load(); over != nil {
-		failure.Err = over
+	p.stopOnce.Do(func() { p.stopErr = p.stop(0) }) //nolint:contextcheck // cleanup must run even if ctx is done
+	if limitErr := p.limitErr.Load(); limitErr != nil {
+		failure.Err = limitErr
 	}
 	if p.stopErr != nil {
 		failure.Err = errors.Join(failure.Err, p.stopErr)
@@ -186,4 +173,19 @@ func (p *Process) failedStart(ctx context.Context, err error) error {
 		return fmt.Errorf("starting plugin %s: %w", p.source.Name, context.Cause(ctx))
 	}
 	return failure
+}
+
+// Source identifies the plugin to start.
+type Source struct {
+	Name   string   // the plugin's description must have this name
+	Path   string   // the executable; empty means the running executable
+	Args   []string // arguments, without the program name
+	Env    []string // NAME=VALUE, in addition to Settings.Env
+	SHA256 string   // expected hash in lower-case hex; empty skips the check
+}
+
+// SelfExec returns the source of a built-in plugin, which the running executable serves
+// itself.
+func SelfExec(name string) Source {
+	return Source{Name: name, Args: []string{"plugin-serve", name}}
 }

@@ -1,5 +1,4 @@
-// Package dlq tests the plugin of this folder, which is written in Python: by
-// itself, and as an operator uses it.
+// Package dlq tests the Python plugin in this directory, both alone and with mqhk.
 package dlq
 
 import (
@@ -13,10 +12,10 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// noSkip in the environment makes a missing library a failure, as CI wants it.
-const noSkip = "MQHK_EXAMPLES_NO_SKIP"
+// envNoSkip, which CI sets, makes a missing Python library a failure instead of a skip.
+const envNoSkip = "MQHK_EXAMPLES_NO_SKIP"
 
-// python is the interpreter of the plugin's first line.
+// python is the interpreter named in the plugin's #! line.
 const python = "/usr/bin/python3"
 
 func needPython(t *testing.T) {
@@ -24,14 +23,14 @@ func needPython(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), python, "-I", "-c", "import grpc, cryptography").CombinedOutput()
 	switch {
 	case err == nil:
-	case os.Getenv(noSkip) != "":
-		t.Fatalf("%s has not what the plugin needs (apt-get install python3-grpcio python3-cryptography): %v\n%s", python, err, out)
+	case os.Getenv(envNoSkip) != "":
+		t.Fatalf("%s lacks required modules (apt-get install python3-grpcio python3-cryptography): %v\n%s", python, err, out)
 	default:
-		t.Skipf("%s has not what the plugin needs (apt-get install python3-grpcio python3-cryptography): %v", python, err)
+		t.Skipf("%s lacks required modules (apt-get install python3-grpcio python3-cryptography): %v", python, err)
 	}
 }
 
-// The plugin's own functions, without a process.
+// TestUnits runs the Python unit tests.
 func TestUnits(t *testing.T) {
 	needPython(t)
 	command := exec.CommandContext(t.Context(), python, "-I", "-B", "dlq_test.py")
@@ -40,12 +39,11 @@ func TestUnits(t *testing.T) {
 	}
 }
 
-// The scripts use the plugin as an operator does: the real mqhk, built here,
-// tries it, locks it and plans with it.
+// The scripts build mqhk and use it to check, lock and plan with the plugin.
 func TestScripts(t *testing.T) {
 	needPython(t)
 	if testing.Short() {
-		t.Skip("it builds mqhk and starts it many times")
+		t.Skip("builds mqhk and runs it many times")
 	}
 	programs := t.TempDir()
 	command := exec.CommandContext(t.Context(), "go", "-C", "../..", "build", "-o", filepath.Join(programs, "mqhk"), "./cmd/mqhk")
@@ -53,7 +51,7 @@ func TestScripts(t *testing.T) {
 	if out, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
-	folder, err := filepath.Abs(".")
+	dir, err := filepath.Abs(".")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +60,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("PATH", programs+string(os.PathListSeparator)+env.Getenv("PATH"))
-			env.Setenv("PLUGIN", filepath.Join(folder, "mqhk-plugin-dlq"))
+			env.Setenv("PLUGIN", filepath.Join(dir, "mqhk-plugin-dlq"))
 			env.Setenv("XDG_CONFIG_HOME", filepath.Join(env.WorkDir, "config"))
 			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, "state"))
 			return nil
@@ -70,7 +68,7 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// exits runs a command and checks its exit status: exits 3 mqhk plan.
+// exits implements "exits STATUS COMMAND [ARG]...", which checks a command's exit status.
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits STATUS COMMAND [ARG]...")

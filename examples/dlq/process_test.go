@@ -18,20 +18,20 @@ import (
 	"time"
 )
 
-// The cookie of plugins/serve/handshake.go.
+// cookie must match plugins/serve/handshake.go.
 const cookie = "MQHK_PLUGIN=b1e6d1a0-mqhk-housekeeping-plugin"
 
-func TestStartedByHand(t *testing.T) {
+func TestRefusesToRunDirectly(t *testing.T) {
 	needPython(t)
 	out, err := exec.CommandContext(t.Context(), "./mqhk-plugin-dlq").CombinedOutput()
-	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(out), "not by hand") {
+	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(out), "cannot be run directly") {
 		t.Errorf("%v: %s", err, out)
 	}
 }
 
-// It says in one line where it listens and by which certificate it is known, and
-// ends with its host, which may have been killed (case 73).
-func TestEndsWithItsHost(t *testing.T) {
+// The plugin prints one handshake line with its address and certificate, and exits when
+// the lifeline closes, as it does if the host is killed.
+func TestHandshakeAndLifeline(t *testing.T) {
 	needPython(t)
 	line, host, err := os.Pipe()
 	if err != nil {
@@ -52,24 +52,24 @@ func TestEndsWithItsHost(t *testing.T) {
 	handshake, err := bufio.NewReader(stdout).ReadString('\n')
 	words := strings.Split(strings.TrimSpace(handshake), "|")
 	if err != nil || len(words) != 6 || strings.Join(words[:3], "|") != "1|1|unix" || words[4] != "grpc" {
-		t.Errorf("it says %q, %v", handshake, err)
+		t.Errorf("handshake %q, %v", handshake, err)
 	} else if raw, err := base64.RawStdEncoding.DecodeString(words[5]); err != nil {
 		t.Error(err)
-	} else if made, err := x509.ParseCertificate(raw); err != nil || made.VerifyHostname("localhost") != nil {
-		t.Errorf("its certificate is for %v, %v", made, err)
+	} else if outcome, err := x509.ParseCertificate(raw); err != nil || outcome.VerifyHostname("localhost") != nil {
+		t.Errorf("invalid certificate %v, %v", outcome, err)
 	}
 
-	// However busy the machine is, it ends.
+	// The timeout is generous for busy machines.
 	hung := time.AfterFunc(time.Minute, func() { _ = command.Process.Kill() })
 	defer hung.Stop()
 	_ = host.Close()
 	more, _ := io.ReadAll(stdout)
 	if err := command.Wait(); err == nil || err.Error() != "exit status 1" || len(more) > 0 {
-		t.Errorf("without its host it ended with %v, and said %q", err, more)
+		t.Errorf("after the lifeline closed: exit %v, output %q", err, more)
 	}
 }
 
-// certificate makes one as a host has it.
+// certificate returns a PEM certificate like the host's.
 func certificate(t *testing.T) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
@@ -77,9 +77,9 @@ func certificate(t *testing.T) string {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
-	made, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	outcome, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: made}))
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: outcome}))
 }

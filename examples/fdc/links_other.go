@@ -8,7 +8,7 @@ import (
 	"runtime"
 )
 
-// linksOf fails, and so nothing is removed here.
-func linksOf(fs.FileInfo) (uint64, error) {
-	return 0, errors.New("nothing tells how many names it has on " + runtime.GOOS)
+// linkCount always fails on this platform, so no file is removed.
+func linkCount(fs.FileInfo) (uint64, error) {
+	return 0, errors.New("the link count is not available on " + runtime.GOOS)
 }

@@ -1,12 +1,10 @@
-// Mqhk-plugin-fdc is an example of a plugin that performs its own actions: it
-// removes old failure reports, traces and copies of error logs of a queue
-// manager on Multiplatforms, and nothing that its plan did not name.
+// Mqhk-plugin-fdc is an example of a plugin that performs its own actions. It removes old
+// failure reports, traces and copies of error logs on Multiplatforms.
 //
-// The host has no hands for such files, so the plan holds custom actions and
-// the plugin's own Perform removes what they name. The guard of the host does
-// not check that; what keeps it sound is in this folder: [rule] says what may
-// go, [folders] where, and [remove] looks at every file once more before it is
-// unlinked.
+// The host cannot delete such files, so the plan contains custom actions that the
+// plugin's Perform executes. The deletion guard does not check custom actions, so the
+// plugin must be safe by itself: [rule] selects the files, [reportDirs] limits the
+// directories, and [remove] rechecks each file before unlinking it.
 package main
 
 import "github.com/mqhk/mqhk/plugins/serve"

@@ -15,142 +15,140 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// folderLinked says that a directory is a link, behind which nothing is
-// removed.
-const folderLinked finding.Code = "fdc-directory-is-a-link"
+// codeDirIsLink reports a directory that is skipped because it is a symbolic link.
+const codeDirIsLink finding.Code = "fdc-directory-is-a-link"
 
 const (
-	// perAction is how many files one action names: few enough that its
-	// evidence can be read, many enough that the ledger is not full of them.
-	perAction = 200
-	// actionWithin is how long an action may take.
-	actionWithin = 5 * time.Minute
+	// filesPerAction keeps an action's evidence readable without flooding the ledger with
+	// actions.
+	filesPerAction = 200
+	actionTimeout  = 5 * time.Minute
 )
 
-// planner makes the plan of one target.
+// planner builds the plan for one target.
 type planner struct {
 	queueManager string
-	may          rule
+	rule         rule
 	host         plugins.Host
-	made         plugins.Plan
-	parents      map[string][]observe.ListedFile // that were listed already
+	result       plugins.Plan
+	parents      map[string][]observe.ListedFile // cached listings of parent directories
 }
 
-func newPlanner(queueManager string, may rule, host plugins.Host) *planner {
-	return &planner{queueManager: queueManager, may: may, host: host, parents: make(map[string][]observe.ListedFile)}
+func newPlanner(queueManager string, r rule, host plugins.Host) *planner {
+	return &planner{queueManager: queueManager, rule: r, host: host, parents: make(map[string][]observe.ListedFile)}
 }
 
 func (p *planner) plan(ctx context.Context) (plugins.Plan, error) {
-	found, err := folders(ctx, p.host, p.queueManager)
-	if unanswered := new(mq.NotAnswered); errors.As(err, &unanswered) {
-		p.find(finding.New(finding.NotAnswered, "%s: %v", p.queueManager, unanswered))
-		return p.made, nil
+	dirs, err := reportDirs(ctx, p.host, p.queueManager)
+	if noResponse := new(mq.NotAnswered); errors.As(err, &noResponse) {
+		p.addFinding(finding.New(finding.NotAnswered, "%s: %v", p.queueManager, noResponse))
+		return p.result, nil
 	}
 	if err != nil {
 		return plugins.Plan{}, err
 	}
-	for i, folder := range found {
-		p.host.Progress(int64(i), int64(len(found)), folder)
-		if err := p.look(ctx, folder); err != nil {
+	for i, dir := range dirs {
+		p.host.Progress(int64(i), int64(len(dirs)), dir)
+		if err := p.planDir(ctx, dir); err != nil {
 			return plugins.Plan{}, err
 		}
 	}
-	return p.made, nil
+	return p.result, nil
 }
 
-func (p *planner) find(f finding.Finding) { p.made.Findings = append(p.made.Findings, f) }
+func (p *planner) addFinding(f finding.Finding) { p.result.Findings = append(p.result.Findings, f) }
 
-// look plans one directory. That one can't be listed leaves it alone and is
-// told; the error is that of the context.
-func (p *planner) look(ctx context.Context, folder string) error {
-	if p.linked(ctx, folder) {
-		p.find(finding.Finding{Severity: finding.Warning, Code: folderLinked,
-			Text: fmt.Sprintf("%s: %s is a link: nothing is removed behind it", p.queueManager, folder)})
+// planDir plans one directory. If it cannot be listed, it is skipped with a finding. The
+// only error is the context's.
+func (p *planner) planDir(ctx context.Context, dir string) error {
+	if p.isLink(ctx, dir) {
+		p.addFinding(finding.Finding{Severity: finding.Warning, Code: codeDirIsLink,
+			Text: fmt.Sprintf("%s: %s is a symbolic link; no files are removed from it", p.queueManager, dir)})
 		return ctx.Err()
 	}
-	files, at, err := p.list(ctx, folder)
+	files, at, err := p.list(ctx, dir)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
-		p.find(finding.New(finding.NotChecked, "%s: %v", p.queueManager, err))
+		p.addFinding(finding.New(finding.NotChecked, "%s: %v", p.queueManager, err))
 		return nil
 	}
-	p.write(folder, files, p.may.judge(files, at))
+	p.addFiles(dir, files, p.rule.decide(files, at))
 	return nil
 }
 
-// list gives what lies in a directory, and the moment by the clock of its
-// system.
-func (p *planner) list(ctx context.Context, folder string) ([]observe.ListedFile, time.Time, error) {
-	question := mq.Question{Language: mq.LogDir, QueueManager: p.queueManager, Text: folder}
-	answer, err := p.host.Ask(ctx, question)
+// list returns the files in a directory and the time of the listing by the target's
+// clock.
+func (p *planner) list(ctx context.Context, dir string) ([]observe.ListedFile, time.Time, error) {
+	query := mq.Question{Language: mq.LogDir, QueueManager: p.queueManager, Text: dir}
+	response, err := p.host.Ask(ctx, query)
 	if err != nil {
 		return nil, time.Time{}, err
 	}
-	files, err := observe.ParseListing(answer.Body)
+	files, err := observe.ParseListing(response.Body)
 	if err != nil {
-		return nil, time.Time{}, fmt.Errorf("%s: %w", question, err)
+		return nil, time.Time{}, fmt.Errorf("%s: %w", query, err)
 	}
-	return files, answer.At, nil
+	return files, response.At, nil
 }
 
-// linked tells whether a directory is a link, as far as the one above it can be
-// listed. [openFolder] looks itself before anything is removed.
-func (p *planner) linked(ctx context.Context, folder string) bool {
-	parent := path.Dir(folder)
+// isLink reports whether dir is a symbolic link, or false if its parent cannot be listed.
+// [openDir] checks again before anything is removed.
+func (p *planner) isLink(ctx context.Context, dir string) bool {
+	parent := path.Dir(dir)
 	files, listed := p.parents[parent]
 	if !listed {
 		var err error
 		if files, _, err = p.list(ctx, parent); err != nil {
-			p.host.Log().Debug("directory above not listed", "directory", parent, "err", err)
+			p.host.Log().Debug("cannot list the parent directory", "directory", parent, "err", err)
 		}
 		p.parents[parent] = files
 	}
 	return slices.ContainsFunc(files, func(f observe.ListedFile) bool {
-		return f.Name == path.Base(folder) && f.Mode != "" && f.Mode[0] == 'l'
+		return f.Name == path.Base(dir) && f.Mode != "" && f.Mode[0] == 'l'
 	})
 }
 
-// write adds a directory to the plan: what becomes of each file and why, and
-// the actions that remove those that go, the oldest first.
-func (p *planner) write(folder string, files []observe.ListedFile, list []judged) {
-	var going []judged
+// addFiles adds an object with a verdict for each file, and actions that remove the
+// eligible files, oldest first.
+func (p *planner) addFiles(dir string, files []observe.ListedFile, decisions []decision) {
+	var eligible []decision
 	var bytes int64
-	for _, f := range list {
+	for _, f := range decisions {
 		verdict := "keep"
-		if f.goes {
+		if f.eligible {
 			verdict = "delete"
-			going = append(going, f)
+			eligible = append(eligible, f)
 			bytes += f.Bytes
 		}
-		p.made.Objects = append(p.made.Objects, plugins.Object{
-			Kind: "file", Name: path.Join(folder, f.Name), Owner: f.Owner, Verdict: verdict, Reason: f.why,
+		p.result.Objects = append(p.result.Objects, plugins.Object{
+			Kind: "file", Name: path.Join(dir, f.Name), Owner: f.Owner, Verdict: verdict, Reason: f.reason,
 			Facts: map[string]string{"bytes": strconv.FormatInt(f.Bytes, 10), "kind": f.kind},
 		})
 	}
-	p.host.Log().Info("directory listed", "directory", folder, "files", len(files), "of the kinds", len(list), "go", len(going), "bytes", bytes)
-	slices.Reverse(going)
-	for some := range slices.Chunk(going, perAction) {
-		p.made.Actions = append(p.made.Actions, p.action(folder, some))
+	p.host.Log().Info("directory listed", "directory", dir, "files", len(files), "matched", len(decisions), "eligible", len(eligible), "bytes", bytes)
+	slices.Reverse(eligible)
+	for batch := range slices.Chunk(eligible, filesPerAction) {
+		p.result.Actions = append(p.result.Actions, p.newAction(dir, batch))
 	}
 }
 
-// action removes some files of one directory.
-func (p *planner) action(folder string, files []judged) plugins.Action {
+// newAction returns an action that removes files from dir.
+func (p *planner) newAction(dir string, files []decision) plugins.Action {
 	action := plugins.Action{
-		ID:           fmt.Sprintf("remove-%d", len(p.made.Actions)+1),
+		ID:           fmt.Sprintf("remove-%d", len(p.result.Actions)+1),
 		QueueManager: p.queueManager,
 		Kind:         plugins.KindCustom,
-		Object:       folder,
-		Within:       actionWithin,
+		Object:       dir,
+		Within:       actionTimeout,
 	}
 	var bytes int64
 	for _, f := range files {
-		action.Items = append(action.Items, itemOf(folder, f.ListedFile).String())
+		action.Items = append(action.Items, newItem(dir, f.ListedFile).String())
 		bytes += f.Bytes
 	}
-	action.Reason = fmt.Sprintf("%s, %s, not written for %s or longer; of each kind stay the newest: %d",
-		counted(len(files), "file"), counted(bytes, "byte"), inWords(p.may.minAge), p.may.keepNewest)
+	action.Reason = fmt.Sprintf("%s, %s, not modified for at least %s; the newest %d of each kind are kept",
+		formatCount(len(files), "file"), formatCount(bytes, "byte"), formatAge(p.rule.minAge), p.rule.keepNewest)
 	return action
 }

@@ -14,20 +14,19 @@ import (
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
 
-// machine lays out the data of a machine with queue manager QM1, and gives its
-// folder.
-func machine(t *testing.T) string {
+// newMQDir creates an MQ data directory with queue manager QM1 and returns its path.
+func newMQDir(t *testing.T) string {
 	t.Helper()
 	root := t.TempDir()
-	for folder, files := range map[string]map[string]int{ // days since they were written
+	for dir, files := range map[string]map[string]int{ // age in days
 		"errors":           {"AMQ100.0.FDC": 90, "AMQ101.0.FDC": 60, "AMQ102.0.FDC": 5, "AMQ103.0.FDC.for-ibm": 90, "AMQERR01.LOG": 90, "AMQERR02.LOG": 90, "AMQERR01.LOG.20260201": 90},
 		"trace":            {"AMQ100.0.TRC": 45, "AMQ100.1.TRC": 45, "AMQ200.0.TRC": 1},
 		"qmgrs/QM1/errors": {"AMQERR01.LOG": 90, "AMQERR01.json": 90, "AMQ7.0.FDC": 31},
 		"log/QM1/active":   {"S0000000.LOG": 90},
 	} {
-		must(t, os.MkdirAll(filepath.Join(root, folder), 0o770))
+		must(t, os.MkdirAll(filepath.Join(root, dir), 0o770))
 		for name, days := range files {
-			lay(t, filepath.Join(root, folder), name, day*time.Duration(days))
+			createFile(t, filepath.Join(root, dir), name, day*time.Duration(days))
 		}
 	}
 	ini := fmt.Sprintf("AllQueueManagers:\n   DefaultPrefix=%s\nQueueManager:\n   Name=QM1\n   Prefix=%[1]s\n   Directory=QM1\n", root)
@@ -35,17 +34,17 @@ func machine(t *testing.T) string {
 	return root
 }
 
-// recorded gives a transcript of what that machine would answer.
-func recorded(t *testing.T, root string) *transcript.Transcript {
+// transcriptOf returns a transcript of the responses for the data directory root.
+func transcriptOf(t *testing.T, root string) *transcript.Transcript {
 	t.Helper()
 	var b strings.Builder
-	fmt.Fprintf(&b, ">>> CLOCK %s\n>>> QMGR QM1 multiplatforms\n", night.Format("2006-01-02T15:04:05Z07:00"))
+	fmt.Fprintf(&b, ">>> CLOCK %s\n>>> QMGR QM1 multiplatforms\n", planTime.Format("2006-01-02T15:04:05Z07:00"))
 	ini, err := os.ReadFile(filepath.Join(root, "mqs.ini"))
 	must(t, err)
 	fmt.Fprintf(&b, ">>> FILE QM1: /var/mqm/mqs.ini\n%s", ini)
-	for _, folder := range []string{"", "errors", "trace", "qmgrs/QM1", "qmgrs/QM1/errors"} {
-		fmt.Fprintf(&b, ">>> LOGDIR QM1: %s\n", filepath.Join(root, folder))
-		entries, err := os.ReadDir(filepath.Join(root, folder))
+	for _, dir := range []string{"", "errors", "trace", "qmgrs/QM1", "qmgrs/QM1/errors"} {
+		fmt.Fprintf(&b, ">>> LOGDIR QM1: %s\n", filepath.Join(root, dir))
+		entries, err := os.ReadDir(filepath.Join(root, dir))
 		must(t, err)
 		for _, e := range entries {
 			info, err := e.Info()
@@ -62,22 +61,22 @@ func recorded(t *testing.T, root string) *transcript.Transcript {
 	return plugintest.Open(t, path)
 }
 
-func tree(t *testing.T, root string) plugintest.Tree {
+func readTree(t *testing.T, root string) plugintest.Tree {
 	t.Helper()
-	seen, err := plugintest.ReadTree(root)
+	tree, err := plugintest.ReadTree(root)
 	must(t, err)
-	return seen
+	return tree
 }
 
-// A plan changes nothing; its apply removes what it named and nothing else.
-func TestTree(t *testing.T) {
-	needLinks(t)
+// Planning changes nothing, and performing removes exactly the planned files.
+func TestPlanAndPerform(t *testing.T) {
+	skipOnWindows(t)
 	for _, test := range []struct {
 		name     string
 		settings map[string]any
-		gone     []string
+		removed  []string
 	}{
-		{"newest of each kind kept", nil, nil}, // ten of each, and there are fewer
+		{"newest of each kind kept", nil, nil}, // the default keeps ten, and there are fewer
 		{"one kept", map[string]any{settingKeepNewest: int64(1)},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQ101.0.FDC", "trace/AMQ100.0.TRC", "trace/AMQ100.1.TRC"}},
 		{"none kept", map[string]any{settingKeepNewest: int64(0), settingKinds: []string{kindReport}},
@@ -86,38 +85,38 @@ func TestTree(t *testing.T) {
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQERR01.LOG.20260201"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			root := machine(t)
-			script, before := recorded(t, root), tree(t, root)
-			served := plugintest.Start(t, plugin{})
-			made := served.Plan(t.Context(), plugintest.Request(t, plugin{}, script, test.settings), script.Player())
-			if made.Err != nil || len(made.Plan.Findings) > 0 {
-				t.Fatalf("%v, %v", made.Err, made.Plan.Findings)
+			root := newMQDir(t)
+			script, before := transcriptOf(t, root), readTree(t, root)
+			started := plugintest.Start(t, plugin{})
+			outcome := started.Plan(t.Context(), plugintest.Request(t, plugin{}, script, test.settings), script.Player())
+			if outcome.Err != nil || len(outcome.Plan.Findings) > 0 {
+				t.Fatalf("%v, %v", outcome.Err, outcome.Plan.Findings)
 			}
-			if diff := before.Diff(tree(t, root)); len(diff) > 0 {
+			if diff := before.Diff(readTree(t, root)); len(diff) > 0 {
 				t.Fatalf("the plan changed %q", diff)
 			}
-			for _, action := range made.Plan.Actions {
-				if did := served.Perform(t.Context(), action, script.Player(), nil); did.Err != nil || did.Result.State != plugins.Done {
-					t.Errorf("%s: %+v, %v", action.ID, did.Result, did.Err)
+			for _, action := range outcome.Plan.Actions {
+				if performed := started.Perform(t.Context(), action, script.Player(), nil); performed.Err != nil || performed.Result.State != plugins.Done {
+					t.Errorf("%s: %+v, %v", action.ID, performed.Result, performed.Err)
 				}
 			}
 			var want []string
-			for _, path := range test.gone {
-				want = append(want, path+": is gone")
+			for _, path := range test.removed {
+				want = append(want, path+": removed")
 			}
 			slices.Sort(want)
-			if diff := before.Diff(tree(t, root)); !slices.Equal(diff, want) {
-				t.Errorf("the apply: %q, want %q", diff, want)
+			if diff := before.Diff(readTree(t, root)); !slices.Equal(diff, want) {
+				t.Errorf("Perform changed %q, want %q", diff, want)
 			}
-			if named := deleted(made.Plan, root); !slices.Equal(named, test.gone) {
-				t.Errorf("the plan says that these go: %q, want %q", named, test.gone)
+			if planned := plannedDeletions(outcome.Plan, root); !slices.Equal(planned, test.removed) {
+				t.Errorf("planned deletions: %q, want %q", planned, test.removed)
 			}
 		})
 	}
 }
 
-// deleted gives the files that a plan says go, as a person reads it, in order.
-func deleted(plan plugins.Plan, root string) []string {
+// plannedDeletions returns the sorted paths of the objects with verdict "delete".
+func plannedDeletions(plan plugins.Plan, root string) []string {
 	var names []string
 	for _, o := range plan.Objects {
 		if o.Verdict == "delete" {
@@ -129,94 +128,93 @@ func deleted(plan plugins.Plan, root string) []string {
 	return names
 }
 
-// A kept plan waits up to a day: what was written to meanwhile is left alone.
-func TestWrittenToAfterThePlan(t *testing.T) {
-	needLinks(t)
-	root := machine(t)
-	script := recorded(t, root)
-	served := plugintest.Start(t, plugin{})
-	made := served.Plan(t.Context(), plugintest.Request(t, plugin{}, script, map[string]any{settingKeepNewest: int64(1)}), script.Player())
+// A saved plan can be a day old, and files modified since then are skipped.
+func TestFileModifiedAfterPlan(t *testing.T) {
+	skipOnWindows(t)
+	root := newMQDir(t)
+	script := transcriptOf(t, root)
+	started := plugintest.Start(t, plugin{})
+	outcome := started.Plan(t.Context(), plugintest.Request(t, plugin{}, script, map[string]any{settingKeepNewest: int64(1)}), script.Player())
 	path := filepath.Join(root, "errors", "AMQ100.0.FDC")
 	must(t, os.WriteFile(path, []byte("the process has failed once more\n"), 0o660))
-	before := tree(t, root)
-	did := served.Perform(t.Context(), made.Plan.Actions[0], script.Player(), nil)
-	if did.Result.State != plugins.Failed || !strings.HasPrefix(did.Result.Evidence, "1 left alone: AMQ100.0.FDC (") {
-		t.Errorf("%+v, %v", did.Result, did.Err)
+	before := readTree(t, root)
+	performed := started.Perform(t.Context(), outcome.Plan.Actions[0], script.Player(), nil)
+	if performed.Result.State != plugins.Failed || !strings.HasPrefix(performed.Result.Evidence, "1 skipped: AMQ100.0.FDC (") {
+		t.Errorf("%+v, %v", performed.Result, performed.Err)
 	}
-	if diff := before.Diff(tree(t, root)); !slices.Equal(diff, []string{"errors/AMQ101.0.FDC: is gone"}) {
+	if diff := before.Diff(readTree(t, root)); !slices.Equal(diff, []string{"errors/AMQ101.0.FDC: removed"}) {
 		t.Errorf("%q", diff)
 	}
 }
 
-// What is not known is told, and nothing goes there.
-func TestDoubts(t *testing.T) {
-	needLinks(t)
+// An uncertain directory produces a finding or an error, and no action.
+func TestUncertainDirectories(t *testing.T) {
+	skipOnWindows(t)
 	for _, test := range []struct {
 		name   string
 		change func(t *testing.T, root string)
-		code   string // of the finding; empty: the plan fails
+		code   string // the expected finding; empty if Plan must fail
 	}{
 		{"errors is a link", func(t *testing.T, root string) {
 			must(t, os.Rename(filepath.Join(root, "errors"), filepath.Join(root, "moved")))
 			must(t, os.Symlink("moved", filepath.Join(root, "errors")))
-		}, string(folderLinked)},
-		{"two queue managers of the name", func(t *testing.T, root string) {
+		}, string(codeDirIsLink)},
+		{"duplicate queue manager", func(t *testing.T, root string) {
 			path := filepath.Join(root, "mqs.ini")
 			ini, err := os.ReadFile(path)
 			must(t, err)
 			must(t, os.WriteFile(path, append(ini, ini...), 0o660))
 		}, ""},
 	} {
-		root := machine(t)
+		root := newMQDir(t)
 		test.change(t, root)
-		made := plugintest.Plan(t, plugin{}, recorded(t, root), map[string]any{settingKeepNewest: int64(0)})
+		outcome := plugintest.Plan(t, plugin{}, transcriptOf(t, root), map[string]any{settingKeepNewest: int64(0)})
 		if test.code == "" {
-			if made.Err == nil {
-				t.Errorf("%s: it plans %+v", test.name, made.Plan.Actions)
+			if outcome.Err == nil {
+				t.Errorf("%s: planned %+v", test.name, outcome.Plan.Actions)
 			}
 			continue
 		}
-		if len(made.Plan.Findings) != 1 || string(made.Plan.Findings[0].Code) != test.code {
-			t.Errorf("%s: %v, %v", test.name, made.Err, made.Plan.Findings)
+		if len(outcome.Plan.Findings) != 1 || string(outcome.Plan.Findings[0].Code) != test.code {
+			t.Errorf("%s: %v, %v", test.name, outcome.Err, outcome.Plan.Findings)
 		}
-		for _, action := range made.Plan.Actions {
+		for _, action := range outcome.Plan.Actions {
 			if action.Object == filepath.Join(root, "errors") {
-				t.Errorf("%s: it plans %+v", test.name, action)
+				t.Errorf("%s: planned %+v", test.name, action)
 			}
 		}
 	}
 }
 
-// Many files are removed in several actions, of which none is too long to read.
-func TestManyFiles(t *testing.T) {
-	root := machine(t)
-	for i := range 2*perAction + 1 {
-		lay(t, filepath.Join(root, "trace"), fmt.Sprintf("AMQ1%05d.0.TRC", i), 50*day)
+func TestManyFilesAreBatched(t *testing.T) {
+	root := newMQDir(t)
+	for i := range 2*filesPerAction + 1 {
+		createFile(t, filepath.Join(root, "trace"), fmt.Sprintf("AMQ1%05d.0.TRC", i), 50*day)
 	}
-	made := plugintest.Plan(t, plugin{}, recorded(t, root), map[string]any{settingKinds: []string{kindTrace}, settingKeepNewest: int64(3)})
+	outcome := plugintest.Plan(t, plugin{}, transcriptOf(t, root), map[string]any{settingKinds: []string{kindTrace}, settingKeepNewest: int64(3)})
 	count := 0
-	for _, action := range made.Plan.Actions {
-		if len(action.Items) > perAction {
+	for _, action := range outcome.Plan.Actions {
+		if len(action.Items) > filesPerAction {
 			t.Errorf("%s names %d files", action.ID, len(action.Items))
 		}
 		count += len(action.Items)
 	}
-	if want := 2*perAction + 1; len(made.Plan.Actions) != 3 || count != want {
-		t.Errorf("%d files in %d actions, want %d in 3: %v", count, len(made.Plan.Actions), want, made.Err)
+	if want := 2*filesPerAction + 1; len(outcome.Plan.Actions) != 3 || count != want {
+		t.Errorf("%d files in %d actions, want %d in 3: %v", count, len(outcome.Plan.Actions), want, outcome.Err)
 	}
 }
 
-func TestNoKindIsAComplaint(t *testing.T) {
-	request := plugintest.Request(t, plugin{}, recorded(t, machine(t)), map[string]any{settingKinds: []string{}})
-	complaints, err := plugintest.Start(t, plugin{}).Check(t.Context(), request)
-	if err != nil || len(complaints) != 1 || complaints[0].Path != settingKinds {
-		t.Errorf("%v, %v", complaints, err)
+func TestCheckRejectsEmptyKinds(t *testing.T) {
+	request := plugintest.Request(t, plugin{}, transcriptOf(t, newMQDir(t)), map[string]any{settingKinds: []string{}})
+	diagnostics, err := plugintest.Start(t, plugin{}).Check(t.Context(), request)
+	if err != nil || len(diagnostics) != 1 || diagnostics[0].Path != settingKinds {
+		t.Errorf("%v, %v", diagnostics, err)
 	}
 }
 
 func TestConforms(t *testing.T) {
-	root := machine(t)
+	root := newMQDir(t)
 	plugintest.Conform(t, plugin{}, plugintest.Options{
-		Transcript: recorded(t, root), Settings: map[string]any{settingKeepNewest: int64(1)}, Tree: root,
+		Transcript: transcriptOf(t, root), Settings: map[string]any{settingKeepNewest: int64(1)}, Tree: root,
 	})
 }

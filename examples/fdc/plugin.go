@@ -17,67 +17,66 @@ const (
 
 const day = 24 * time.Hour
 
-// The names of the settings.
+// Setting names.
 const (
 	settingMinAge     = "min_age"
 	settingKeepNewest = "keep_newest"
 	settingKinds      = "kinds"
 )
 
-// plugin finds and removes old reports.
+// plugin implements plugins.Plugin, plugins.Checker and plugins.Performer.
 type plugin struct{}
 
-// Describe says what the plugin is.
+// Describe returns the plugin's description and configuration schema.
 func (plugin) Describe() plugins.Description {
 	return plugins.Description{
 		Name:      name,
 		Version:   version,
-		Doc:       "Removes old failure reports (FDC), traces and copies of error logs of a queue manager's machine.",
+		Doc:       "Removes old failure reports (FDC), traces and copies of error logs from a queue manager's machine.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
 		Languages: []mq.Language{mq.File, mq.LogDir},
 		Actions:   []plugins.Kind{plugins.KindCustom},
 		Schema: schema.Schema{
-			Doc: "What may go; everything else stays, and the queue manager's own error logs always do.",
+			Doc: "Selects the files to remove; the queue manager's live error logs are never removed.",
 			Fields: []schema.Field{
 				{Name: settingMinAge, Kind: schema.Duration, Default: 30 * day, Min: int64(day), Max: int64(3650 * day),
-					Doc: "How long a file must not have been written to before it may go."},
+					Doc: "Minimum time since a file was last modified."},
 				{Name: settingKeepNewest, Kind: schema.Int, Default: int64(10), Min: 0, Max: 100_000,
-					Doc: "How many of the newest files of each kind stay in each directory however old they are."},
+					Doc: "Number of newest files of each kind to keep in each directory, whatever their age."},
 				{Name: settingKinds, Kind: schema.Strings, Default: []string{kindReport, kindTrace}, OneOf: []string{kindReport, kindTrace, kindCopy},
-					Doc: "Which kinds may go: fdc (AMQ*.FDC), trace (AMQ*.TRC, .TRS, .FMT), error-log-copies (what somebody copied AMQERR01.LOG to, as AMQERR01.LOG.20260501.gz)."},
+					Doc: "Kinds of file to remove: fdc (AMQ*.FDC), trace (AMQ*.TRC, .TRS, " +
+						".FMT), error-log-copies (such as AMQERR01.LOG.20260501.gz)."},
 			},
 		},
 	}
 }
 
-// Check finds what a schema can't say.
+// Check rejects an empty list of kinds, which a schema cannot express.
 func (plugin) Check(_ context.Context, request plugins.Request) []plugins.Complaint {
 	if len(request.Config.Strings(settingKinds)) == 0 {
-		return []plugins.Complaint{{Path: settingKinds, Text: "names no kind, so nothing could ever go"}}
+		return []plugins.Complaint{{Path: settingKinds, Text: "must list at least one kind"}}
 	}
 	return nil
 }
 
-// Plan lists the directories and names the files that may go, and says of the
-// others why they stay.
+// Plan lists the report directories and decides which files to remove.
 func (plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
-	may := rule{
+	r := rule{
 		kinds:      request.Config.Strings(settingKinds),
 		minAge:     request.Config.Duration(settingMinAge),
 		keepNewest: int(request.Config.Int(settingKeepNewest)),
 	}
-	return newPlanner(request.Target.Name, may, host).plan(ctx)
+	return newPlanner(request.Target.Name, r, host).plan(ctx)
 }
 
-// Perform removes the files that one action names, as far as they are what the
-// plan saw.
-func (plugin) Perform(ctx context.Context, action plugins.Action, hands plugins.Hands) (plugins.Result, error) {
-	// The directory is proven afresh: a plan may have waited a day.
-	known, err := folders(ctx, hands, action.QueueManager)
+// Perform removes the files named by action if they are unchanged since the plan.
+func (plugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Hands) (plugins.Result, error) {
+	// Resolve the directories again, because a saved plan can be a day old.
+	dirs, err := reportDirs(ctx, executor, action.QueueManager)
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("finding the directories of %s: %w", action.QueueManager, err)
 	}
-	items, err := itemsOf(action, known)
+	items, err := parseItems(action, dirs)
 	if err != nil {
 		return plugins.Result{State: plugins.Failed, Evidence: "nothing was removed: " + err.Error()}, nil
 	}

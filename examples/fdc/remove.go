@@ -11,44 +11,41 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// errChanged says that something is not what the plan saw.
-var errChanged = errors.New("it is not what was planned")
+var errChanged = errors.New("changed since the plan")
 
-// remove removes the items of one directory and tells what became of each. An
-// item that is left alone makes the action failed: not all was done that was
-// named. One that is gone already is done.
-func remove(ctx context.Context, folder string, items []item) plugins.Result {
-	root, err := openFolder(folder)
+// remove removes items from dir and reports the outcome for each. The action fails if any
+// item is skipped. An item that no longer exists counts as done.
+func remove(ctx context.Context, dir string, items []item) plugins.Result {
+	root, err := openDir(dir)
 	if err != nil {
 		return plugins.Result{State: plugins.Failed, Evidence: "nothing was removed: " + err.Error()}
 	}
-	defer func() { _ = root.Close() }() // nothing is written through it
-	var told outcomes
+	defer func() { _ = root.Close() }() // no data is written through it
+	var results outcomes
 	for _, i := range items {
 		err := ctx.Err()
 		if err == nil {
 			err = removeItem(root, i)
 		}
-		told.add(i, err)
+		results.add(i, err)
 	}
-	return told.result()
+	return results.result()
 }
 
-// openFolder opens a directory, and no link of that name: whatever is renamed
-// above it afterwards, no other is touched. The path to it may lead through
-// links, as where /var/mqm is one.
-func openFolder(folder string) (*os.Root, error) {
-	named, err := os.Lstat(folder)
+// openDir opens dir, which must not itself be a symbolic link. Later renames cannot
+// redirect the returned root. Parent directories may be links, as /var/mqm often is.
+func openDir(dir string) (*os.Root, error) {
+	info, err := os.Lstat(dir)
 	if err != nil {
 		return nil, err
 	}
-	root, err := os.OpenRoot(folder)
+	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return nil, err
 	}
 	opened, err := root.Stat(".")
-	if err == nil && (!named.IsDir() || !os.SameFile(named, opened)) {
-		err = fmt.Errorf("%s is a link, or was replaced: %w", folder, errChanged)
+	if err == nil && (!info.IsDir() || !os.SameFile(info, opened)) {
+		err = fmt.Errorf("%s is a link, or was replaced: %w", dir, errChanged)
 	}
 	if err != nil {
 		return nil, errors.Join(err, root.Close())
@@ -56,59 +53,58 @@ func openFolder(folder string) (*os.Root, error) {
 	return root, nil
 }
 
-// removeItem looks at a file once more and unlinks it. Size and time tell in
-// nanoseconds that it is the file of the plan, also where the plan was made
-// through a container whose paths are not those of this machine.
+// removeItem rechecks a file and unlinks it. Matching size and nanosecond modification
+// time identify the planned file, even if the plan was made through a container with
+// different paths.
 func removeItem(root *os.Root, i item) error {
 	info, err := root.Lstat(i.name)
 	if err != nil {
 		return err
 	}
 	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%w: it is no regular file but %s", errChanged, info.Mode())
+		return fmt.Errorf("%w: not a regular file (%s)", errChanged, info.Mode())
 	}
-	now := item{i.folder, i.name, info.Size(), info.ModTime().UTC()}
-	if now.look() != i.look() {
-		return fmt.Errorf("%w: it is %s", errChanged, now.look())
+	current := item{i.dir, i.name, info.Size(), info.ModTime().UTC()}
+	if current.fingerprint() != i.fingerprint() {
+		return fmt.Errorf("%w: now %s", errChanged, current.fingerprint())
 	}
-	links, err := linksOf(info)
+	links, err := linkCount(info)
 	switch {
 	case err != nil:
 		return err
 	case links != 1:
-		return fmt.Errorf("%w: it has %d names (hard links)", errChanged, links)
+		return fmt.Errorf("%w: it has %d hard links", errChanged, links)
 	}
 	return root.Remove(i.name)
 }
 
-// outcomes are what became of the items of one action.
-type outcomes struct{ removed, gone, left []string }
+// outcomes collects the names of an action's items by outcome.
+type outcomes struct{ removed, absent, skipped []string }
 
-// add notes one: removed, gone before, or left alone and why.
 func (o *outcomes) add(i item, err error) {
 	switch {
 	case err == nil:
 		o.removed = append(o.removed, i.name)
 	case errors.Is(err, fs.ErrNotExist):
-		o.gone = append(o.gone, i.name)
+		o.absent = append(o.absent, i.name)
 	default:
-		o.left = append(o.left, fmt.Sprintf("%s (%v)", i.name, err))
+		o.skipped = append(o.skipped, fmt.Sprintf("%s (%v)", i.name, err))
 	}
 }
 
-// result says it in one sentence.
+// result summarizes the outcomes as the action's result.
 func (o *outcomes) result() plugins.Result {
 	var parts []string
-	for _, some := range []struct {
-		what  string
+	for _, group := range []struct {
+		label string
 		names []string
-	}{{"left alone", o.left}, {"removed", o.removed}, {"gone before", o.gone}} {
-		if len(some.names) > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s: %s", len(some.names), some.what, strings.Join(some.names, ", ")))
+	}{{"skipped", o.skipped}, {"removed", o.removed}, {"already absent", o.absent}} {
+		if len(group.names) > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s: %s", len(group.names), group.label, strings.Join(group.names, ", ")))
 		}
 	}
 	state := plugins.Done
-	if len(o.left) > 0 {
+	if len(o.skipped) > 0 {
 		state = plugins.Failed
 	}
 	return plugins.Result{State: state, Evidence: strings.Join(parts, "; ")}

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -10,80 +11,113 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// rule says which files may go. It knows no clock and asks nobody.
+// rule selects the files to remove. It is a pure function of its inputs.
 type rule struct {
 	kinds      []string
 	minAge     time.Duration
-	keepNewest int // of each kind
+	keepNewest int // per kind
 }
 
-// judged is a file of one of the kinds, with what becomes of it.
-type judged struct {
+// decision is the rule's verdict on one file.
+type decision struct {
 	observe.ListedFile
-	kind string
-	goes bool
-	why  string
+	kind     string
+	eligible bool
+	reason   string
 }
 
-// judge judges the files of one directory at a moment. Files of no kind are
-// left out: they are nobody's business here. The order is by kind, the newest
-// first.
-func (r rule) judge(files []observe.ListedFile, now time.Time) []judged {
-	var list []judged
+// decide applies the rule to the files of one directory. Files of no known kind are
+// omitted. The result is sorted by kind, then newest first.
+func (r rule) decide(files []observe.ListedFile, now time.Time) []decision {
+	var list []decision
 	for _, f := range files {
 		if kind := kindOf(f.Name); kind != "" {
-			list = append(list, judged{ListedFile: f, kind: kind})
+			list = append(list, decision{ListedFile: f, kind: kind})
 		}
 	}
-	slices.SortFunc(list, func(a, b judged) int {
+	slices.SortFunc(list, func(a, b decision) int {
 		return cmp.Or(strings.Compare(a.kind, b.kind), b.Modified.Compare(a.Modified), strings.Compare(a.Name, b.Name))
 	})
 	rank := make(map[string]int)
 	for i := range list {
 		f := &list[i]
-		f.goes, f.why = r.verdict(*f, rank[f.kind], now)
+		f.eligible, f.reason = r.verdict(*f, rank[f.kind], now)
 		rank[f.kind]++
 	}
 	return list
 }
 
-// verdict judges one file; so many of its kind are newer.
-func (r rule) verdict(f judged, newer int, now time.Time) (goes bool, why string) {
+// verdict decides one file, given the number of newer files of its kind.
+func (r rule) verdict(f decision, newer int, now time.Time) (eligible bool, reason string) {
 	age := now.Sub(f.Modified)
 	switch {
 	case !slices.Contains(r.kinds, f.kind):
-		return false, "files of kind " + f.kind + " are not asked for"
+		return false, "kind " + f.kind + " is not selected"
 	case f.Mode == "" || f.Mode[0] != '-':
-		return false, "nothing tells that it is a regular file"
+		return false, "not known to be a regular file"
 	case f.Modified.IsZero() || now.IsZero():
-		return false, "nothing tells how old it is"
+		return false, "its age is unknown"
 	case age < 0:
-		return false, "it was written after it was listed, by the clocks"
+		return false, "its modification time is in the future"
 	case age < r.minAge:
-		return false, fmt.Sprintf("written %s ago, and %s are asked for", inWords(age), inWords(r.minAge))
+		return false, fmt.Sprintf("modified %s ago; min_age is %s", formatAge(age), formatAge(r.minAge))
 	case newer < r.keepNewest:
-		return false, fmt.Sprintf("number %d of the newest %d of its kind here", newer+1, r.keepNewest)
+		return false, fmt.Sprintf("number %d of the newest %d of its kind", newer+1, r.keepNewest)
 	}
-	return true, fmt.Sprintf("not written for %s; of its kind here are newer: %d", inWords(age), newer)
+	return true, fmt.Sprintf("not modified for %s; newer files of its kind: %d", formatAge(age), newer)
 }
 
-// inWords shows an age as a person would.
-func inWords(age time.Duration) string {
+// formatAge formats an age in minutes, hours or days.
+func formatAge(age time.Duration) string {
 	switch {
 	case age < time.Minute:
 		return "less than a minute"
 	case age < 2*time.Hour:
-		return counted(age/time.Minute, "minute")
+		return formatCount(age/time.Minute, "minute")
 	case age < 2*day:
-		return counted(age/time.Hour, "hour")
+		return formatCount(age/time.Hour, "hour")
 	}
-	return counted(age/day, "day")
+	return formatCount(age/day, "day")
 }
 
-// counted gives a number of things.
-func counted[N int | int64 | time.Duration](n N, thing string) string {
+// formatCount formats n with a noun in the matching number.
+func formatCount[N int | int64 | time.Duration](n N, noun string) string {
 	if n == 1 {
-		return "1 " + thing
+		return "1 " + noun
 	}
-	return fmt.Sprintf("%d %ss", int64(n), thing)
+	return fmt.Sprintf("%d %ss", int64(n), noun)
+}
+
+// Kinds of removable file, as named in the kinds setting.
+const (
+	kindReport = "fdc"
+	kindTrace  = "trace"
+	kindCopy   = "error-log-copies"
+)
+
+// kindPatterns maps file names to kinds. FDC is first failure data capture; the numbers
+// are the process ID and a sequence number (IBM topics "Contents of the FFST files" and
+// "Using trace").
+//
+// The live error logs AMQERR01 to AMQERR03 (.LOG and .json) never match. The queue
+// manager rotates them itself ("Error log directories"), and their AMQ7467 and AMQ7468
+// messages are the only source of recovery points where DISPLAY QMSTATUS does not report
+// them. A copy has a date or number after such a name.
+var kindPatterns = []struct {
+	kind    string
+	pattern *regexp.Regexp
+}{
+	{kindReport, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.FDC$`)},
+	{kindTrace, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.(TRC|TRS|FMT)$`)},
+	{kindCopy, regexp.MustCompile(`^AMQERR0[1-3]\.(LOG|json)[.-][0-9]{1,14}(\.(gz|Z|bz2|xz|zst))?$`)},
+}
+
+// kindOf returns the kind of a file, or "" if it must not be removed.
+func kindOf(file string) string {
+	for _, k := range kindPatterns {
+		if k.pattern.MatchString(file) {
+			return k.kind
+		}
+	}
+	return ""
 }

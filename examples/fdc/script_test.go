@@ -16,24 +16,24 @@ import (
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
 
-// The scripts use the plugin as an operator does: the real mqhk, built here,
-// locks it, plans with it and applies, on a simulated queue manager.
+// The scripts build mqhk and use it to lock, plan and apply the plugin on a simulated
+// queue manager.
 func TestScripts(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it builds mqhk and starts it many times")
+		t.Skip("builds mqhk and runs it many times")
 	}
-	needLinks(t)
-	programs := t.TempDir()
-	build(t, programs, "mqhk", "../..", "./cmd/mqhk")
-	build(t, programs, "mqhk-plugin-"+name, ".", ".")
+	skipOnWindows(t)
+	binDir := t.TempDir()
+	build(t, binDir, "mqhk", "../..", "./cmd/mqhk")
+	build(t, binDir, "mqhk-plugin-"+name, ".", ".")
 	testscript.Run(t, testscript.Params{
 		Dir:  "testdata/script",
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits, "aged": aged, "remember": remember, "gone": gone},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": cmdExits, "aged": cmdAged, "snapshot": cmdSnapshot, "removed": cmdRemoved},
 		Setup: func(env *testscript.Env) error {
-			env.Setenv("PATH", programs+string(os.PathListSeparator)+env.Getenv("PATH"))
-			env.Setenv("PROGRAMS", programs)
+			env.Setenv("PATH", binDir+string(os.PathListSeparator)+env.Getenv("PATH"))
+			env.Setenv("PROGRAMS", binDir)
 			env.Setenv("MQM", "estate/systems/SYS1/var/mqm")
-			env.Values[seen{}] = make(map[string]plugintest.Tree)
+			env.Values[snapshotsKey{}] = make(map[string]plugintest.Tree)
 			env.Setenv("XDG_CONFIG_HOME", filepath.Join(env.WorkDir, "config"))
 			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, "state"))
 			return nil
@@ -41,18 +41,19 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// build builds a program of the module in a folder.
-func build(t *testing.T, programs, program, module, pattern string) {
+// build builds a package of the module in moduleDir as binDir/program.
+func build(t *testing.T, binDir, program, moduleDir, pattern string) {
 	t.Helper()
-	command := exec.CommandContext(t.Context(), "go", "-C", module, "build", "-o", filepath.Join(programs, program), pattern)
+	command := exec.CommandContext(t.Context(), "go", "-C", moduleDir, "build", "-o", filepath.Join(binDir, program), pattern)
 	command.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+runtime.GOOS)
 	if out, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
 }
 
-// exits runs a command and checks its exit status: exits 3 mqhk run.
-func exits(ts *testscript.TestScript, neg bool, args []string) {
+// cmdExits implements "exits STATUS COMMAND [ARG]...", which checks a command's exit
+// status.
+func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits STATUS COMMAND [ARG]...")
 	}
@@ -69,48 +70,48 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// aged makes files that were last written so many days before the clock of the
-// estate begins: aged 40 FILE...
-func aged(ts *testscript.TestScript, neg bool, args []string) {
+// cmdAged implements "aged DAYS FILE...", which creates files last modified DAYS before
+// planTime.
+func cmdAged(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: aged DAYS FILE...")
 	}
 	days, err := strconv.Atoi(args[0])
 	ts.Check(err)
-	written := night.Add(-time.Duration(days) * day)
+	modified := planTime.Add(-time.Duration(days) * day)
 	for _, file := range args[1:] {
 		ts.Check(os.WriteFile(ts.MkAbs(file), []byte("+---+\n"), 0o660))
-		ts.Check(os.Chtimes(ts.MkAbs(file), written, written))
+		ts.Check(os.Chtimes(ts.MkAbs(file), modified, modified))
 	}
 }
 
-// seen is where a script keeps what it remembers.
-type seen struct{}
+// snapshotsKey is the key of a script's directory snapshots.
+type snapshotsKey struct{}
 
-// remember looks at a folder: remember FOLDER.
-func remember(ts *testscript.TestScript, neg bool, args []string) {
+// cmdSnapshot implements "snapshot DIR", which records the contents of DIR.
+func cmdSnapshot(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
-		ts.Fatalf("usage: remember FOLDER")
+		ts.Fatalf("usage: snapshot DIR")
 	}
 	now, err := plugintest.ReadTree(ts.MkAbs(args[0]))
 	ts.Check(err)
-	ts.Value(seen{}).(map[string]plugintest.Tree)[args[0]] = now
+	ts.Value(snapshotsKey{}).(map[string]plugintest.Tree)[args[0]] = now
 }
 
-// gone looks at the folder again: these files are gone, and nothing else has
-// changed: gone FOLDER [FILE]...
-func gone(ts *testscript.TestScript, neg bool, args []string) {
+// cmdRemoved implements "removed DIR [FILE]...", which checks that the only change since
+// the snapshot is the removal of the files.
+func cmdRemoved(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 {
-		ts.Fatalf("usage: gone FOLDER [FILE]...")
+		ts.Fatalf("usage: removed DIR [FILE]...")
 	}
 	now, err := plugintest.ReadTree(ts.MkAbs(args[0]))
 	ts.Check(err)
 	var want []string
 	for _, file := range args[1:] {
-		want = append(want, file+": is gone")
+		want = append(want, file+": removed")
 	}
 	slices.Sort(want)
-	if got := ts.Value(seen{}).(map[string]plugintest.Tree)[args[0]].Diff(now); !slices.Equal(got, want) {
+	if got := ts.Value(snapshotsKey{}).(map[string]plugintest.Tree)[args[0]].Diff(now); !slices.Equal(got, want) {
 		ts.Fatalf("%s changed by %q, want %q", args[0], got, want)
 	}
 }

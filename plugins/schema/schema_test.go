@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// A slip in a plugin's code must not be planned with: a percentage that reads
-// as zero changes systems.
-func TestGettersKnowTheSchema(t *testing.T) {
+// A misspelled name must not read as zero: a zero percentage would change systems.
+func TestGettersCheckSchema(t *testing.T) {
 	value, err := New(Schema{Fields: []Field{
 		{Name: "word", Kind: String, Default: "x"},
 		{Name: "on", Kind: Bool, Default: true},
@@ -24,7 +23,7 @@ func TestGettersKnowTheSchema(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		get  func(Value) any
-		want string // what it gives, or the sentence that it panics with
+		want string // the value, or the panic message
 	}{
 		{"word", func(v Value) any { return v.String("word") }, "x"},
 		{"on", func(v Value) any { return v.Bool("on") }, "true"},
@@ -33,37 +32,36 @@ func TestGettersKnowTheSchema(t *testing.T) {
 		{"room", func(v Value) any { return v.Int("room") }, "1024"},
 		{"names", func(v Value) any { return v.Strings("names") }, "[a]"},
 		{"not set", func(v Value) any { return v.Int("unset") }, "0"},
-		{"misspelled", func(v Value) any { return v.Int("percnt") }, `setting "percnt" is read as a number, and the schema has no such setting`},
-		{"another kind", func(v Value) any { return v.String("percent") }, `setting "percent" is read as a string, and in the schema it is a number`},
-		{"not set, another kind", func(v Value) any { return v.Bool("unset") }, `setting "unset" is read as a bool, and in the schema it is a number`},
-		{"a size as a duration", func(v Value) any { return v.Duration("room") }, `setting "room" is read as a duration, and in the schema it is a size`},
-		{"a list as a string", func(v Value) any { return v.String("names") }, `setting "names" is read as a string, and in the schema it is a list of strings`},
+		{"misspelled", func(v Value) any { return v.Int("percnt") }, `setting "percnt" is read as a number but is not in the schema`},
+		{"another kind", func(v Value) any { return v.String("percent") }, `setting "percent" is read as a string but the schema declares a number`},
+		{"not set, another kind", func(v Value) any { return v.Bool("unset") }, `setting "unset" is read as a bool but the schema declares a number`},
+		{"a size as a duration", func(v Value) any { return v.Duration("room") }, `setting "room" is read as a duration but the schema declares a size`},
+		{"a list as a string", func(v Value) any { return v.String("names") }, `setting "names" is read as a string but the schema declares a list of strings`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := said(value, tt.get); got != tt.want {
+			if got := valueOrPanic(value, tt.get); got != tt.want {
 				t.Errorf("%s, want %s", got, tt.want)
 			}
 		})
 	}
 }
 
-// A schema without settings has none; without a schema nothing is known.
+// Getters panic with an empty schema, but not without a schema.
 func TestGettersWithoutSettings(t *testing.T) {
 	get := func(v Value) any { return v.Int("percent") }
 	empty, err := New(Schema{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := said(empty, get), `setting "percent" is read as a number, and the schema has no such setting`; got != want {
+	if got, want := valueOrPanic(empty, get), `setting "percent" is read as a number but is not in the schema`; got != want {
 		t.Errorf("an empty schema: %s, want %s", got, want)
 	}
-	if got := said(Value{}, get); got != "0" {
+	if got := valueOrPanic(Value{}, get); got != "0" {
 		t.Errorf("the zero value: %s", got)
 	}
 }
 
-// said gives what a getter gave, or what it panicked with.
-func said(v Value, get func(Value) any) (text string) {
+func valueOrPanic(v Value, get func(Value) any) (text string) {
 	defer func() {
 		if value := recover(); value != nil {
 			text = fmt.Sprint(value)

@@ -1,12 +1,13 @@
-// Package serve is what a plugin's main calls:
+// Package serve runs a plugin. A plugin's main function calls [Plugin]:
 //
 //	func main() { serve.Plugin(myPlugin{}) }
 //
-// It speaks the protocol of package wire through go-plugin, over a socket in
-// a private directory with mutual TLS, and ends the process when the host
-// ends. A panic in one of the plugin's calls becomes an error of that call;
-// the other targets of the run go on. Log records travel to the host with
-// their level.
+// The plugin serves gRPC through go-plugin, on a socket in a private directory with
+// mutual TLS, and exits when the host does. A panic in a call becomes that call's error,
+// so other targets are not affected. Log records are forwarded to the host.
+//
+// The protocol is defined in proto/mqhk/plugin/v1/plugin.proto. Everything but [Plugin]
+// and its options is exported for the host and the test packages.
 package serve
 
 //go:generate go tool -modfile=../../tools/proto/go.mod buf generate

@@ -2,5 +2,5 @@
 
 package serve
 
-// closeOnExec does nothing: elsewhere the lifeline is standard input.
+// closeOnExec does nothing, because the lifeline is standard input here.
 func closeOnExec(uintptr) {}

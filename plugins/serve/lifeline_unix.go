@@ -4,5 +4,5 @@ package serve
 
 import "syscall"
 
-// closeOnExec keeps the lifeline from the plugin's own children.
+// closeOnExec prevents the plugin's children from inheriting the lifeline.
 func closeOnExec(fd uintptr) { syscall.CloseOnExec(int(fd)) }

@@ -10,37 +10,35 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// maxText is how many bytes of one attribute or message travel; the host
-// cuts at its own limit too.
+// maxText is the length in bytes at which a log message or attribute is truncated. The
+// host applies its own limit as well.
 const maxText = 64 << 10
 
-// logHandler sends records over a session. When the session is over, or the
-// host does not take a record, the record goes to fallback.
+// logHandler is a slog.Handler that sends records to the host. It uses fallback when the
+// session is closed or the send fails.
 type logHandler struct {
 	session    *session
-	attributes []*wire.Attribute // of WithAttrs
-	prefix     string            // of WithGroup, with a dot at its end
+	attributes []*wire.LogAttribute // from WithAttrs
+	prefix     string               // from WithGroup; ends with a dot
 	fallback   slog.Handler
 }
 
-// Enabled tells whether the host wants records of the level.
 func (h *logHandler) Enabled(_ context.Context, level slog.Level) bool {
 	return level >= h.session.level
 }
 
-// Handle sends one record; its error is that of the fallback.
 func (h *logHandler) Handle(ctx context.Context, record slog.Record) error {
-	message := &wire.Record{
+	message := &wire.LogRecord{
 		Time:       wire.EncodeTime(record.Time),
 		Level:      int32(min(max(record.Level, math.MinInt32), math.MaxInt32)),
-		Message:    cut(record.Message),
+		Message:    truncate(record.Message),
 		Attributes: slices.Clip(h.attributes),
 	}
 	record.Attrs(func(a slog.Attr) bool {
 		message.Attributes = appendAttr(message.Attributes, h.prefix, a)
 		return true
 	})
-	if h.session.send(&wire.FromPlugin{Message: &wire.FromPlugin_Record{Record: message}}) == nil {
+	if h.session.send(&wire.FromPlugin{Message: &wire.FromPlugin_LogRecord{LogRecord: message}}) == nil {
 		return nil
 	}
 	if !h.fallback.Enabled(ctx, record.Level) {
@@ -49,30 +47,28 @@ func (h *logHandler) Handle(ctx context.Context, record slog.Record) error {
 	return h.fallback.Handle(ctx, record)
 }
 
-// WithAttrs gives a handler whose records carry the attributes too.
 func (h *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	more := *h
-	more.attributes = slices.Clip(h.attributes)
+	clone := *h
+	clone.attributes = slices.Clip(h.attributes)
 	for _, a := range attrs {
-		more.attributes = appendAttr(more.attributes, h.prefix, a)
+		clone.attributes = appendAttr(clone.attributes, h.prefix, a)
 	}
-	more.fallback = h.fallback.WithAttrs(attrs)
-	return &more
+	clone.fallback = h.fallback.WithAttrs(attrs)
+	return &clone
 }
 
-// WithGroup gives a handler whose later attributes are named group.key.
 func (h *logHandler) WithGroup(name string) slog.Handler {
 	if name == "" {
 		return h
 	}
-	more := *h
-	more.prefix = h.prefix + name + "."
-	more.fallback = h.fallback.WithGroup(name)
-	return &more
+	clone := *h
+	clone.prefix = h.prefix + name + "."
+	clone.fallback = h.fallback.WithGroup(name)
+	return &clone
 }
 
-// appendAttr adds an attribute, a group as several.
-func appendAttr(list []*wire.Attribute, prefix string, a slog.Attr) []*wire.Attribute {
+// appendAttr appends a to list, flattening groups.
+func appendAttr(list []*wire.LogAttribute, prefix string, a slog.Attr) []*wire.LogAttribute {
 	value := a.Value.Resolve()
 	if value.Kind() == slog.KindGroup {
 		if a.Key != "" {
@@ -84,31 +80,30 @@ func appendAttr(list []*wire.Attribute, prefix string, a slog.Attr) []*wire.Attr
 		return list
 	}
 	if a.Key == "" && value.Any() == nil {
-		return list // slog: an empty attribute is none
+		return list // slog handlers must ignore an empty attribute
 	}
-	attribute := &wire.Attribute{Key: cut(prefix + a.Key)}
+	attribute := &wire.LogAttribute{Key: truncate(prefix + a.Key)}
 	switch value.Kind() {
 	case slog.KindBool:
-		attribute.Value = &wire.Attribute_Flag{Flag: value.Bool()}
+		attribute.Value = &wire.LogAttribute_BoolValue{BoolValue: value.Bool()}
 	case slog.KindInt64:
-		attribute.Value = &wire.Attribute_Number{Number: value.Int64()}
+		attribute.Value = &wire.LogAttribute_IntValue{IntValue: value.Int64()}
 	case slog.KindUint64:
-		attribute.Value = &wire.Attribute_Count{Count: value.Uint64()}
+		attribute.Value = &wire.LogAttribute_UintValue{UintValue: value.Uint64()}
 	case slog.KindFloat64:
-		attribute.Value = &wire.Attribute_Real{Real: value.Float64()}
+		attribute.Value = &wire.LogAttribute_FloatValue{FloatValue: value.Float64()}
 	case slog.KindDuration:
-		attribute.Value = &wire.Attribute_DurationNanos{DurationNanos: int64(value.Duration())}
-	default: // strings, errors and whatever prints
-		attribute.Value = &wire.Attribute_Text{Text: cut(value.String())}
+		attribute.Value = &wire.LogAttribute_DurationNanos{DurationNanos: int64(value.Duration())}
+	default:
+		attribute.Value = &wire.LogAttribute_StringValue{StringValue: truncate(value.String())}
 		if value.Kind() == slog.KindTime && !value.Time().IsZero() {
-			attribute.Value = &wire.Attribute_Time{Time: wire.EncodeTime(value.Time())}
+			attribute.Value = &wire.LogAttribute_Time{Time: wire.EncodeTime(value.Time())}
 		}
 	}
 	return append(list, attribute)
 }
 
-// cut shortens a text to what travels.
-func cut(text string) string {
+func truncate(text string) string {
 	if len(text) <= maxText {
 		return text
 	}

@@ -9,69 +9,62 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// InMemory is a plugin that is served to its own process: the messages are
-// those that travel to a host, and so are panics, records and cancelled
-// calls. Tests of plugins use it, through plugins/plugintest.
+// InMemory serves a plugin within the current process. It uses the real protocol, so
+// panics, log records and cancellation behave as with a host. Tests use it through
+// package plugintest.
 type InMemory struct {
 	Client wire.PluginClient
 
-	served *server
-	server *grpc.Server
-	conn   *grpc.ClientConn
+	handler *server
+	server  *grpc.Server
+	conn    *grpc.ClientConn
 }
 
-// Memory serves p in memory. What would go to standard error, the stack of a
-// panic and records outside any call, goes to stderr.
-func Memory(p plugins.Plugin, stderr io.Writer) (*InMemory, error) {
+// NewInMemory serves p in memory. Panic stacks and log records outside a call are written
+// to stderr.
+func NewInMemory(p plugins.Plugin, stderr io.Writer) (*InMemory, error) {
 	listener := bufconn.Listen(windowSize)
 	conn, err := grpc.NewClient("passthrough:///memory",
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessage), grpc.MaxCallSendMsgSize(MaxMessage)))
 	if err != nil {
-		return nil, fmt.Errorf("connecting to a plugin in memory: %w", err)
+		return nil, fmt.Errorf("connecting to the in-memory plugin: %w", err)
 	}
 	m := &InMemory{
-		Client: wire.NewPluginClient(conn),
-		served: &server{plugin: p, stderr: stderr, fallback: slog.NewJSONHandler(stderr, nil)},
-		server: grpc.NewServer(serverOptions()...),
-		conn:   conn,
+		Client:  wire.NewPluginClient(conn),
+		handler: &server{plugin: p, stderr: stderr, fallback: slog.NewJSONHandler(stderr, nil)},
+		server:  grpc.NewServer(serverOptions()...),
+		conn:    conn,
 	}
-	wire.RegisterPluginServer(m.server, m.served)
-	go func() { _ = m.server.Serve(listener) }() // ends with Stop
+	wire.RegisterPluginServer(m.server, m.handler)
+	go func() { _ = m.server.Serve(listener) }() // returns after Stop
 	return m, nil
 }
 
-// Stop ends the connection and waits for the calls under way, but no longer
-// than limit. A call that has not ended by then would have been killed with
-// its process.
-func (m *InMemory) Stop(limit time.Duration) error {
+// Stop closes the connection and waits up to timeout for running calls. It returns an
+// error if a call is still running, where a real host would kill the process.
+func (m *InMemory) Stop(timeout time.Duration) error {
 	_ = m.conn.Close()
 	m.server.Stop()
-	settled := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(settled)
-		m.served.settle()
+		defer close(done)
+		m.handler.wait()
 	}()
-	timer := time.NewTimer(limit)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
-	case <-settled:
+	case <-done:
 		return nil
 	case <-timer.C:
-		return fmt.Errorf("a call of the plugin did not end within %s", limit)
+		return fmt.Errorf("a plugin call did not return within %s", timeout)
 	}
 }
-
-// TooLate tells whether an error of a call on Client says that its deadline
-// was over: the stream may hear of that before the context does.
-func TooLate(err error) bool { return status.Code(err) == codes.DeadlineExceeded }

@@ -11,12 +11,12 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// begin opens a plan and waits until the plugin is in it.
+// beginPlan starts a Plan call and waits until the plugin has entered it.
 func beginPlan(t *testing.T, p func(context.Context) error, stderr io.Writer) *InMemory {
 	t.Helper()
-	in := make(chan struct{})
-	m, err := Memory(planner(func(ctx context.Context, _ plugins.Request, _ plugins.Host) (plugins.Plan, error) {
-		close(in)
+	entered := make(chan struct{})
+	m, err := NewInMemory(planFunc(func(ctx context.Context, _ plugins.Request, _ plugins.Host) (plugins.Plan, error) {
+		close(entered)
 		return plugins.Plan{}, p(ctx)
 	}), stderr)
 	if err != nil {
@@ -26,48 +26,47 @@ func beginPlan(t *testing.T, p func(context.Context) error, stderr io.Writer) *I
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := stream.Send(starting(&wire.Start{})); err != nil {
+	if err := stream.Send(startMessage(&wire.Start{})); err != nil {
 		t.Fatal(err)
 	}
-	<-in
+	<-entered
 	return m
 }
 
-// Who stops a plugin waits for its calls, whose contexts end; one that does
-// not heed its context is told of.
+// Stop cancels running calls and waits for them. It reports a call that ignores its
+// context.
 func TestStopWaitsForCalls(t *testing.T) {
-	left := make(chan struct{})
+	returned := make(chan struct{})
 	m := beginPlan(t, func(ctx context.Context) error {
 		<-ctx.Done()
-		time.Sleep(50 * time.Millisecond) // it tidies up
-		close(left)
+		time.Sleep(50 * time.Millisecond) // simulate cleanup
+		close(returned)
 		return ctx.Err()
 	}, io.Discard)
 	if err := m.Stop(time.Minute); err != nil {
 		t.Error(err)
 	}
 	select {
-	case <-left:
+	case <-returned:
 	default:
-		t.Error("it did not wait for the call")
+		t.Error("Stop did not wait for the call")
 	}
 
 	release := make(chan struct{})
-	deaf := beginPlan(t, func(context.Context) error {
+	stuck := beginPlan(t, func(context.Context) error {
 		<-release
 		return nil
 	}, io.Discard)
-	if err := deaf.Stop(20 * time.Millisecond); err == nil || !strings.Contains(err.Error(), "did not end within 20ms") {
+	if err := stuck.Stop(20 * time.Millisecond); err == nil || !strings.Contains(err.Error(), "did not return within 20ms") {
 		t.Errorf("got %v", err)
 	}
 	close(release)
-	deaf.served.settle()
+	stuck.handler.wait()
 }
 
-// The stack of a panic goes where it is asked to.
-func TestPanicInMemory(t *testing.T) {
+func TestInMemoryPanicWritesStack(t *testing.T) {
 	var stderr strings.Builder
-	m, err := Memory(planner(func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) { panic("lost") }), &stderr)
+	m, err := NewInMemory(planFunc(func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) { panic("lost") }), &stderr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +74,7 @@ func TestPanicInMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := stream.Send(starting(&wire.Start{})); err != nil {
+	if err := stream.Send(startMessage(&wire.Start{})); err != nil {
 		t.Fatal(err)
 	}
 	message, err := stream.Recv()

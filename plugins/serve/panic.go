@@ -7,49 +7,47 @@ import (
 	"strings"
 )
 
-// maxStack is how many bytes of a panic's stack are kept.
+// maxStack is the number of bytes kept of a panic's stack trace.
 const maxStack = 8 << 10
 
-// mostFrames is how deep the author's own frame is looked for.
-const mostFrames = 64
+// maxFrames limits the search for the plugin author's frame.
+const maxFrames = 64
 
-// stack gives the stack of the goroutine that panics.
 func stack() []byte {
 	buffer := make([]byte, maxStack)
 	return buffer[:runtime.Stack(buffer, false)]
 }
 
-// kit are the packages whose frames are not an author's own: the panic that a
-// getter of schema.Value ends with is a slip where it is called.
-var kit = []string{"runtime", "github.com/mqhk/mqhk/plugins/serve", "github.com/mqhk/mqhk/plugins/schema"}
+// sdkPackages are skipped when locating a panic, so that a panic in a schema.Value getter
+// is attributed to its caller.
+var sdkPackages = []string{"runtime", "github.com/mqhk/mqhk/plugins/serve", "github.com/mqhk/mqhk/plugins/schema"}
 
-// culprit gives file and line of the author's code that panicked, in brackets.
-// It is for the deferred function that recovers. Empty: no frame is the
-// author's.
-func culprit() string {
-	pcs := make([]uintptr, mostFrames)
+// panicLocation returns " (file:line)" for the plugin code that panicked, or "" if the
+// stack has no such frame. Call it from the deferred function that recovers.
+func panicLocation() string {
+	pcs := make([]uintptr, maxFrames)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
 	for panicked := false; ; {
-		frame, more := frames.Next()
+		frame, clone := frames.Next()
 		switch {
 		case frame.Function == "runtime.gopanic":
 			panicked = true
-		case !panicked: // what recovers it
-		case strings.HasSuffix(frame.Function, "(*server).guarded"): // what called the author's code
+		case !panicked: // a frame of the deferred function
+		case strings.HasSuffix(frame.Function, "(*server).runCall"): // the caller of the plugin's code
 			return ""
-		case !ofKit(frame):
+		case !isSDKFrame(frame):
 			return fmt.Sprintf(" (%s:%d)", filepath.Base(frame.File), frame.Line)
 		}
-		if !more {
+		if !clone {
 			return ""
 		}
 	}
 }
 
-func ofKit(frame runtime.Frame) bool {
-	for _, name := range kit {
+func isSDKFrame(frame runtime.Frame) bool {
+	for _, name := range sdkPackages {
 		if rest, ok := strings.CutPrefix(frame.Function, name); ok && (rest == "" || rest[0] == '.' || rest[0] == '/') {
-			return !strings.HasSuffix(frame.File, "_test.go") // this package's own tests write plugins too
+			return !strings.HasSuffix(frame.File, "_test.go") // this package's tests define plugins
 		}
 	}
 	return false

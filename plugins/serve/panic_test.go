@@ -15,18 +15,16 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// The error of a panic names the line of the author's code, in whatever the
-// panic was raised.
-func TestPanicNamesTheAuthorsLine(t *testing.T) {
+func TestPanicLocation(t *testing.T) {
 	config, err := schema.New(schema.Schema{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var (
-		none map[string]int
-		line int // of the one that panics
+		nilMap map[string]int
+		line   int // the line that panics
 	)
-	here := func() {
+	markNextLine := func() {
 		_, _, line, _ = runtime.Caller(1)
 		line++
 	}
@@ -35,20 +33,20 @@ func TestPanicNamesTheAuthorsLine(t *testing.T) {
 		want string
 	}{
 		"a nil map": {func() {
-			here()
-			none["x"] = 1
+			markNextLine()
+			nilMap["x"] = 1
 		}, "panic in Plan: assignment to entry in nil map"},
-		"a panic of its own": {func() {
-			here()
+		"explicit panic": {func() {
+			markNextLine()
 			panic("lost")
 		}, "panic in Plan: lost"},
-		"a setting that is none": {func() {
-			here()
+		"unknown setting": {func() {
+			markNextLine()
 			config.Int("percnt")
-		}, `panic in Plan: setting "percnt" is read as a number, and the schema has no such setting`},
+		}, `panic in Plan: setting "percnt" is read as a number but is not in the schema`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := failureOf(t, func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
+			got := panicMessage(t, func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
 				tt.do()
 				return plugins.Plan{}, nil
 			})
@@ -59,20 +57,20 @@ func TestPanicNamesTheAuthorsLine(t *testing.T) {
 	}
 }
 
-// What panics below a library is told where it does.
-func TestPanicInALibrary(t *testing.T) {
-	got := failureOf(t, func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
-		return plugins.Plan{}, fmt.Errorf("%s", regexp.MustCompile("(")) //nolint:staticcheck // it is to panic
+// A panic inside a library is reported at the library's line.
+func TestPanicLocationInLibrary(t *testing.T) {
+	got := panicMessage(t, func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
+		return plugins.Plan{}, fmt.Errorf("%s", regexp.MustCompile("(")) //nolint:staticcheck // the panic is intended
 	})
 	if ok, _ := filepath.Match("panic in Plan: *(regexp.go:[0-9]*)", got); !ok {
 		t.Error(got)
 	}
 }
 
-// failureOf makes a plan that fails, and gives the text of its error.
-func failureOf(t *testing.T, plan planner) string {
+// panicMessage runs a plan that panics and returns the error text.
+func panicMessage(t *testing.T, plan planFunc) string {
 	t.Helper()
-	m, err := Memory(plan, io.Discard)
+	m, err := NewInMemory(plan, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +83,7 @@ func failureOf(t *testing.T, plan planner) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := stream.Send(starting(&wire.Start{})); err != nil {
+	if err := stream.Send(startMessage(&wire.Start{})); err != nil {
 		t.Fatal(err)
 	}
 	message, err := stream.Recv()

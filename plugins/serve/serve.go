@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -14,28 +15,26 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// windowSize is how many bytes may be under way on one stream before the
-// reader must have taken some: four parts, so that making, sending and
-// reading them overlap.
+// windowSize is the flow-control window of one stream in bytes. Four parts let encoding,
+// sending and decoding overlap.
 const windowSize = 4 * wire.PartSize
 
-// Option changes how a plugin is served.
+// Option configures [Plugin].
 type Option func(*options)
 
 type options struct{ level slog.Leveler }
 
-// LogLevel sets from which level on records outside any call are written;
-// the default is info. Within a call the host says which records it wants.
+// LogLevel sets the minimum level for records logged outside a call. The default is info.
+// During a call, the host chooses the level.
 func LogLevel(level slog.Leveler) Option { return func(o *options) { o.level = level } }
 
-// Plugin serves p and returns when the host has asked the plugin to end and
-// the calls under way have ended; their contexts are cancelled by then.
-// Nothing may be printed on standard output before it is called. When the
-// process was not started by a host it says so on standard error and exits
-// with 1; when the host dies it exits with 1 at once.
+// Plugin serves p until the host asks it to stop. It then cancels the running calls,
+// waits for them and returns. The program must not write to standard output before
+// calling Plugin, because the handshake goes there.
 //
-// It makes slog's default logger write JSON lines to standard error, which
-// the host reads with their level.
+// Plugin exits with status 1 if the process was not started by mqhk or if the host dies.
+// It also sets slog's default logger to write JSON lines to standard error, which the
+// host logs at their level.
 func Plugin(p plugins.Plugin, opts ...Option) {
 	o := options{level: slog.LevelInfo}
 	for _, option := range opts {
@@ -43,27 +42,26 @@ func Plugin(p plugins.Plugin, opts ...Option) {
 	}
 	handshake := Handshake()
 	if os.Getenv(handshake.MagicCookieKey) != handshake.MagicCookieValue {
-		fmt.Fprintf(os.Stderr, "%s is a plugin of mqhk: it is started by mqhk, not by hand\n", os.Args[0])
+		fmt.Fprintf(os.Stderr, "%s is an mqhk plugin and cannot be run directly\n", os.Args[0])
 		os.Exit(1)
 	}
-	stderr := os.Stderr // go-plugin puts a pipe in its place
+	stderr := os.Stderr // go-plugin replaces os.Stderr with a pipe
 	if err := watchLifeline(os.Getenv(EnvLifeline), os.Exit); err != nil {
 		fmt.Fprintf(stderr, "serving the plugin: %v\n", err)
 		os.Exit(1)
 	}
 	fallback := slog.NewJSONHandler(stderr, &slog.HandlerOptions{Level: o.level})
 	slog.SetDefault(slog.New(fallback))
-	served := &server{plugin: p, stderr: stderr, fallback: fallback, restore: func() { os.Stderr = stderr }}
+	handler := &server{plugin: p, stderr: stderr, fallback: fallback, restoreStderr: func() { os.Stderr = stderr }}
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig:  handshake,
-		VersionedPlugins: Versions(served),
-		TLSProvider:      secured(os.Getenv(EnvCertificate)),
+		VersionedPlugins: Versions(handler),
 		Logger:           hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: io.Writer(stderr), JSONFormat: true}),
-		GRPCServer: func(given []grpc.ServerOption) *grpc.Server {
-			return grpc.NewServer(append(given, serverOptions()...)...)
+		GRPCServer: func(opts []grpc.ServerOption) *grpc.Server {
+			return grpc.NewServer(append(opts, serverOptions()...)...)
 		},
 	})
-	served.settle()
+	handler.wait()
 }
 
 func serverOptions() []grpc.ServerOption {
@@ -72,4 +70,57 @@ func serverOptions() []grpc.ServerOption {
 		grpc.InitialWindowSize(windowSize),
 		grpc.InitialConnWindowSize(4 * windowSize),
 	}
+}
+
+// ProtocolVersion is the version of the plugin protocol. It increases only when an old
+// reader would misread a new sender, not when fields are added.
+const ProtocolVersion = 1
+
+// ServiceName is the name under which go-plugin dispenses the plugin's service.
+const ServiceName = "mqhk"
+
+// EnvLifeline is the environment variable that identifies the lifeline: a file descriptor
+// number, or "stdin". The lifeline is the read end of a pipe that the host never writes
+// to, so EOF means that the host has exited.
+const EnvLifeline = "MQHK_PLUGIN_LIFELINE"
+
+// MaxMessage is the size in bytes of the largest message that a plugin accepts. The host
+// splits responses and previous results into much smaller parts.
+const MaxMessage = 4 << 20
+
+// Handshake returns the go-plugin handshake configuration. The cookie is not a secret. It
+// only prevents a user from running a plugin directly, and a host from starting itself
+// recursively.
+func Handshake() goplugin.HandshakeConfig {
+	return goplugin.HandshakeConfig{
+		ProtocolVersion:  ProtocolVersion,
+		MagicCookieKey:   "MQHK_PLUGIN",
+		MagicCookieValue: "b1e6d1a0-mqhk-housekeeping-plugin",
+	}
+}
+
+// Versions returns the go-plugin services for each supported protocol version. A host
+// passes nil.
+func Versions(server wire.PluginServer) map[int]goplugin.PluginSet {
+	return map[int]goplugin.PluginSet{
+		ProtocolVersion: {ServiceName: &service{server: server}},
+	}
+}
+
+// service connects the generated gRPC code to go-plugin. The broker is unused, because
+// each call has its own stream.
+type service struct {
+	goplugin.NetRPCUnsupportedPlugin
+	server wire.PluginServer
+}
+
+// GRPCServer is called in the plugin.
+func (s *service) GRPCServer(_ *goplugin.GRPCBroker, registrar *grpc.Server) error {
+	wire.RegisterPluginServer(registrar, s.server)
+	return nil
+}
+
+// GRPCClient is called in the host; the result is a wire.PluginClient.
+func (s *service) GRPCClient(_ context.Context, _ *goplugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
+	return wire.NewPluginClient(conn), nil
 }

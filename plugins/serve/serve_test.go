@@ -26,45 +26,45 @@ const envServe = "MQHK_TEST_SERVE"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(envServe) != "" {
-		Plugin(planner(nil))
+		Plugin(planFunc(nil))
 		return
 	}
 	goleak.VerifyTestMain(m)
 }
 
-// planner is a plugin that is nothing but its Plan.
-type planner func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error)
+// planFunc adapts a function to plugins.Plugin.
+type planFunc func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error)
 
-func (planner) Describe() plugins.Description { return plugins.Description{Name: "planner"} }
+func (planFunc) Describe() plugins.Description { return plugins.Description{Name: "planner"} }
 
-func (p planner) Plan(ctx context.Context, r plugins.Request, h plugins.Host) (plugins.Plan, error) {
+func (p planFunc) Plan(ctx context.Context, r plugins.Request, h plugins.Host) (plugins.Plan, error) {
 	return p(ctx, r, h)
 }
 
-// pipe is a stream without a network: what the host sends and gets.
-type pipe struct {
+// fakeStream is a callStream backed by channels.
+type fakeStream struct {
 	grpc.ServerStream
 	ctx        context.Context
 	toPlugin   chan *wire.FromHost
 	fromPlugin chan *wire.FromPlugin
 }
 
-func newPipe(ctx context.Context, messages ...*wire.FromHost) *pipe {
-	p := &pipe{ctx: ctx, toPlugin: make(chan *wire.FromHost, 100), fromPlugin: make(chan *wire.FromPlugin, 100)}
+func newFakeStream(ctx context.Context, messages ...*wire.FromHost) *fakeStream {
+	p := &fakeStream{ctx: ctx, toPlugin: make(chan *wire.FromHost, 100), fromPlugin: make(chan *wire.FromPlugin, 100)}
 	for _, m := range messages {
 		p.toPlugin <- m
 	}
 	return p
 }
 
-func (p *pipe) Context() context.Context { return p.ctx }
+func (p *fakeStream) Context() context.Context { return p.ctx }
 
-func (p *pipe) Send(m *wire.FromPlugin) error {
+func (p *fakeStream) Send(m *wire.FromPlugin) error {
 	p.fromPlugin <- m
 	return nil
 }
 
-func (p *pipe) Recv() (*wire.FromHost, error) {
+func (p *fakeStream) Recv() (*wire.FromHost, error) {
 	select {
 	case m := <-p.toPlugin:
 		return m, nil
@@ -73,16 +73,16 @@ func (p *pipe) Recv() (*wire.FromHost, error) {
 	}
 }
 
-func starting(s *wire.Start) *wire.FromHost {
+func startMessage(s *wire.Start) *wire.FromHost {
 	return &wire.FromHost{Message: &wire.FromHost_Start{Start: s}}
 }
 
-// plan runs one Plan call to its end and gives what the plugin sent.
-func plan(t *testing.T, fallback io.Writer, p planner, messages ...*wire.FromHost) ([]*wire.FromPlugin, error) {
+// runPlan runs one Plan call and returns the messages that the plugin sent.
+func runPlan(t *testing.T, fallback io.Writer, p planFunc, messages ...*wire.FromHost) ([]*wire.FromPlugin, error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	stream := newPipe(ctx, messages...)
+	stream := newFakeStream(ctx, messages...)
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -99,11 +99,11 @@ func plan(t *testing.T, fallback io.Writer, p planner, messages ...*wire.FromHos
 	return sent, err
 }
 
-func TestStartedByHand(t *testing.T) {
+func TestRefusesToRunDirectly(t *testing.T) {
 	command := exec.Command(os.Args[0])
 	command.Env = append(os.Environ(), envServe+"=1")
 	out, err := command.CombinedOutput()
-	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(out), "not by hand") {
+	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(out), "cannot be run directly") {
 		t.Errorf("%v: %s", err, out)
 	}
 }
@@ -112,20 +112,20 @@ func TestLifeline(t *testing.T) {
 	command := exec.Command(os.Args[0])
 	handshake := Handshake()
 	command.Env = append(os.Environ(), envServe+"=1", EnvLifeline+"=stdin", handshake.MagicCookieKey+"="+handshake.MagicCookieValue)
-	line, err := command.StdinPipe()
+	pipe, err := command.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	_ = line.Close()
+	_ = pipe.Close()
 	if err := command.Wait(); err == nil || err.Error() != "exit status 1" {
-		t.Errorf("without its host the plugin ended with %v", err)
+		t.Errorf("plugin exited with %v after the lifeline closed", err)
 	}
-	for _, where := range []string{"x", "-1", "99999999999"} {
-		if err := watchLifeline(where, nil); err == nil {
-			t.Errorf("lifeline %q is taken", where)
+	for _, spec := range []string{"x", "-1", "99999999999"} {
+		if err := watchLifeline(spec, nil); err == nil {
+			t.Errorf("invalid lifeline %q was accepted", spec)
 		}
 	}
 	if err := watchLifeline("", nil); err != nil {
@@ -134,145 +134,145 @@ func TestLifeline(t *testing.T) {
 }
 
 func TestCallBeginsWithStart(t *testing.T) {
-	never := planner(func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
-		t.Error("it planned")
+	never := planFunc(func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
+		t.Error("Plan was called")
 		return plugins.Plan{}, nil
 	})
-	answer := &wire.FromHost{Message: &wire.FromHost_Answer{Answer: &wire.Answer{}}}
+	response := &wire.FromHost{Message: &wire.FromHost_Response{Response: &wire.Response{}}}
 	for _, messages := range [][]*wire.FromHost{
-		{answer},
+		{response},
 		{{}},
-		{starting(&wire.Start{EarlierParts: 1}), answer},
+		{startMessage(&wire.Start{PreviousResultParts: 1}), response},
 	} {
-		if sent, err := plan(t, io.Discard, never, messages...); err == nil {
-			t.Errorf("it answered with %v", sent)
+		if sent, err := runPlan(t, io.Discard, never, messages...); err == nil {
+			t.Errorf("no error; sent %v", sent)
 		}
 	}
 }
 
-func TestConfigurationThatDoesNotFitIsAFailure(t *testing.T) {
-	request := &wire.Request{Config: []*wire.Setting{{Name: "depth", Value: &wire.Value{Value: &wire.Value_Number{Number: 1}}}}}
-	sent, err := plan(t, io.Discard, nil, starting(&wire.Start{Request: request}))
-	if err != nil || len(sent) != 1 || !strings.Contains(sent[0].GetFailure().GetText(), "there is no such setting") {
+func TestInvalidConfigFailsCall(t *testing.T) {
+	request := &wire.Request{Config: []*wire.Setting{{Name: "depth", Value: &wire.Value{Value: &wire.Value_IntValue{IntValue: 1}}}}}
+	sent, err := runPlan(t, io.Discard, nil, startMessage(&wire.Start{Request: request}))
+	if err != nil || len(sent) != 1 || !strings.Contains(sent[0].GetFailure().GetText(), "unknown setting") {
 		t.Errorf("%v, %v", sent, err)
 	}
 }
 
 func TestPanicBecomesAFailure(t *testing.T) {
-	sent, err := plan(t, io.Discard, nil, starting(&wire.Start{})) // a nil planner
+	sent, err := runPlan(t, io.Discard, nil, startMessage(&wire.Start{})) // calling a nil planFunc panics
 	if err != nil || len(sent) != 1 || sent[0].GetFailure().GetKind() != wire.Failure_KIND_PANIC {
 		t.Errorf("%v, %v", sent, err)
 	}
 }
 
-func TestAnswersOutOfOrderInParts(t *testing.T) {
+func TestInterleavedResponseParts(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	stream := newPipe(ctx)
+	stream := newFakeStream(ctx)
 	s := newSession(stream, 0, slog.DiscardHandler)
 	go s.receive()
 	got := make(chan string)
 	for range 2 {
 		go func() {
-			answer, err := s.Ask(ctx, mq.Question{Text: "DISPLAY LOG"})
-			got <- fmt.Sprint(string(answer.Body), err)
+			response, err := s.Ask(ctx, mq.Question{Text: "DISPLAY LOG"})
+			got <- fmt.Sprint(string(response.Body), err)
 		}()
 	}
-	first, second := (<-stream.fromPlugin).GetQuestion().GetId(), (<-stream.fromPlugin).GetQuestion().GetId()
-	for _, part := range []*wire.Answer{
+	first, second := (<-stream.fromPlugin).GetQuery().GetId(), (<-stream.fromPlugin).GetQuery().GetId()
+	for _, part := range []*wire.Response{
 		{Id: 99, Body: []byte("nobody asked"), Last: true},
 		{Id: second, Body: []byte("a")},
 		{Id: first, Body: []byte("c"), Last: true},
 		{Id: second, Body: []byte("b"), Last: true},
 		{Id: second, Body: []byte("again"), Last: true},
 	} {
-		stream.toPlugin <- &wire.FromHost{Message: &wire.FromHost_Answer{Answer: part}}
+		stream.toPlugin <- &wire.FromHost{Message: &wire.FromHost_Response{Response: part}}
 	}
-	answers := map[string]bool{<-got: true, <-got: true}
-	if !answers["ab<nil>"] || !answers["c<nil>"] {
-		t.Errorf("got %v", answers)
+	responses := map[string]bool{<-got: true, <-got: true}
+	if !responses["ab<nil>"] || !responses["c<nil>"] {
+		t.Errorf("got %v", responses)
 	}
 }
 
-func TestGivenUpQuestionIsCancelled(t *testing.T) {
+func TestAbandonedQueryIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	stream := newPipe(ctx)
+	stream := newFakeStream(ctx)
 	s := newSession(stream, 0, slog.DiscardHandler)
-	impatient, giveUp := context.WithCancel(ctx)
-	asked := make(chan error)
+	queryCtx, cancelQuery := context.WithCancel(ctx)
+	errs := make(chan error)
 	go func() {
-		_, err := s.Ask(impatient, mq.Question{})
-		asked <- err
+		_, err := s.Ask(queryCtx, mq.Question{})
+		errs <- err
 	}()
-	id := (<-stream.fromPlugin).GetQuestion().GetId()
-	giveUp()
-	if err := <-asked; !errors.Is(err, context.Canceled) {
+	id := (<-stream.fromPlugin).GetQuery().GetId()
+	cancelQuery()
+	if err := <-errs; !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 	if cancelled := (<-stream.fromPlugin).GetCancel(); cancelled.GetId() != id {
-		t.Errorf("cancelled %v, asked %d", cancelled, id)
+		t.Errorf("cancelled %v, want ID %d", cancelled, id)
 	}
 }
 
-func TestHostIsOverAfterTheCall(t *testing.T) {
-	var kept plugins.Host
+func TestHostAfterCallReturns(t *testing.T) {
+	var saved plugins.Host
 	var fallback strings.Builder
-	_, err := plan(t, &fallback, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
-		kept = h
+	_, err := runPlan(t, &fallback, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
+		saved = h
 		return plugins.Plan{}, nil
-	}, starting(&wire.Start{}))
+	}, startMessage(&wire.Start{}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := kept.Ask(context.Background(), mq.Question{}); !errors.Is(err, errOver) {
-		t.Errorf("asking afterwards: %v", err)
+	if _, err := saved.Ask(context.Background(), mq.Question{}); !errors.Is(err, errSessionClosed) {
+		t.Errorf("query after the call: %v", err)
 	}
-	kept.Progress(1, 2, "nothing happens")
-	kept.Log().With("object", "A").Warn("too late")
+	saved.Progress(1, 2, "nothing happens")
+	saved.Log().With("object", "A").Warn("too late")
 	if !strings.HasSuffix(fallback.String(), "level=WARN msg=\"too late\" object=A\n") {
 		t.Errorf("the fallback has %q", fallback.String())
 	}
 }
 
-func TestRecordsTravel(t *testing.T) {
+func TestLogRecordsAreForwarded(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
-	sent, err := plan(t, io.Discard, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
+	sent, err := runPlan(t, io.Discard, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
 		log := h.Log().With("a", 1).WithGroup("g").With("b", true)
 		log.Info("not wanted")
 		log.LogAttrs(context.Background(), slog.LevelError+1, "all kinds",
 			slog.Uint64("u", 2), slog.Float64("f", 0.5), slog.Duration("d", time.Second), slog.Time("t", at), slog.Time("z", time.Time{}),
 			slog.Group("in", slog.String("s", "x")), slog.Any("e", errors.New("broken")), slog.Attr{})
 		return plugins.Plan{}, nil
-	}, starting(&wire.Start{LogLevel: int32(slog.LevelWarn)}))
+	}, startMessage(&wire.Start{LogLevel: int32(slog.LevelWarn)}))
 	if err != nil || len(sent) != 2 {
 		t.Fatalf("%v, %v", sent, err)
 	}
-	got := sent[0].GetRecord()
+	got := sent[0].GetLogRecord()
 	got.Time = nil
-	want := &wire.Record{Level: 9, Message: "all kinds", Attributes: []*wire.Attribute{
-		{Key: "a", Value: &wire.Attribute_Number{Number: 1}},
-		{Key: "g.b", Value: &wire.Attribute_Flag{Flag: true}},
-		{Key: "g.u", Value: &wire.Attribute_Count{Count: 2}},
-		{Key: "g.f", Value: &wire.Attribute_Real{Real: 0.5}},
-		{Key: "g.d", Value: &wire.Attribute_DurationNanos{DurationNanos: 1e9}},
-		{Key: "g.t", Value: &wire.Attribute_Time{Time: wire.EncodeTime(at)}},
-		{Key: "g.z", Value: &wire.Attribute_Text{Text: time.Time{}.String()}},
-		{Key: "g.in.s", Value: &wire.Attribute_Text{Text: "x"}},
-		{Key: "g.e", Value: &wire.Attribute_Text{Text: "broken"}},
+	want := &wire.LogRecord{Level: 9, Message: "all kinds", Attributes: []*wire.LogAttribute{
+		{Key: "a", Value: &wire.LogAttribute_IntValue{IntValue: 1}},
+		{Key: "g.b", Value: &wire.LogAttribute_BoolValue{BoolValue: true}},
+		{Key: "g.u", Value: &wire.LogAttribute_UintValue{UintValue: 2}},
+		{Key: "g.f", Value: &wire.LogAttribute_FloatValue{FloatValue: 0.5}},
+		{Key: "g.d", Value: &wire.LogAttribute_DurationNanos{DurationNanos: 1e9}},
+		{Key: "g.t", Value: &wire.LogAttribute_Time{Time: wire.EncodeTime(at)}},
+		{Key: "g.z", Value: &wire.LogAttribute_StringValue{StringValue: time.Time{}.String()}},
+		{Key: "g.in.s", Value: &wire.LogAttribute_StringValue{StringValue: "x"}},
+		{Key: "g.e", Value: &wire.LogAttribute_StringValue{StringValue: "broken"}},
 	}}
 	if diff := cmp.Diff(want, got, protocmp.Transform()); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestProgressIsThinned(t *testing.T) {
-	sent, err := plan(t, io.Discard, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
+func TestProgressIsThrottled(t *testing.T) {
+	sent, err := runPlan(t, io.Discard, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
 		for i := range int64(10_001) {
 			h.Progress(i, 10_000, "segments")
 		}
 		return plugins.Plan{}, nil
-	}, starting(&wire.Start{}))
+	}, startMessage(&wire.Start{}))
 	if err != nil || len(sent) < 3 || len(sent) > 90 {
 		t.Fatalf("%d messages, %v", len(sent), err)
 	}
@@ -288,7 +288,7 @@ func FuzzStart(f *testing.F) {
 			Request: &wire.Request{Task: name, Round: number, Config: []*wire.Setting{{Name: name}, {}}},
 			Strings: []string{name}, Action: &wire.Action{Id: ref, Items: []uint32{ref}}, LogLevel: kind,
 		}
-		sent, err := plan(t, io.Discard, nil, starting(start))
+		sent, err := runPlan(t, io.Discard, nil, startMessage(start))
 		if err != nil || len(sent) != 1 || sent[0].GetFailure() == nil {
 			t.Fatalf("%v, %v", sent, err)
 		}

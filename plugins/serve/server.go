@@ -17,48 +17,48 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// server answers the host's calls with a plugin.
+// server implements the gRPC service by calling a plugin.
 type server struct {
 	wire.UnimplementedPluginServer
-	plugin   plugins.Plugin
-	stderr   io.Writer    // as it was at the start
-	fallback slog.Handler // for records that no stream can take
-	restore  func()       // gives os.Stderr back to the plugin; nil: it was not taken
-	restored sync.Once
-	calls    sync.WaitGroup
-	starting sync.Mutex // no call starts during calls.Wait
+	plugin        plugins.Plugin
+	stderr        io.Writer    // the original standard error
+	fallback      slog.Handler // for records logged outside a stream
+	restoreStderr func()       // restores os.Stderr; may be nil
+	restoreOnce   sync.Once
+	calls         sync.WaitGroup
+	callsMu       sync.Mutex // prevents calls.Add during calls.Wait
 }
 
-// duplex is the plugin's side of one stream.
-type duplex = grpc.BidiStreamingServer[wire.FromHost, wire.FromPlugin]
+// callStream is the plugin's end of one stream.
+type callStream = grpc.BidiStreamingServer[wire.FromHost, wire.FromPlugin]
 
-// Describe says what the plugin is and which of the optional calls it has.
+// Describe returns the plugin's description and the optional calls it implements.
 func (s *server) Describe(context.Context, *wire.DescribeRequest) (reply *wire.DescribeReply, err error) {
-	err = s.guarded("Describe", func() (err error) {
+	err = s.runCall("Describe", func() (err error) {
 		reply, err = wire.EncodeDescription(s.plugin.Describe())
 		return err
 	})
 	if err != nil {
 		return nil, status.Error(codes.Internal, err.Error())
 	}
-	_, reply.Checks = s.plugin.(plugins.Checker)
-	_, reply.Confirms = s.plugin.(plugins.Confirmer)
-	_, reply.Performs = s.plugin.(plugins.Performer)
+	_, reply.HasCheck = s.plugin.(plugins.Checker)
+	_, reply.HasConfirm = s.plugin.(plugins.Confirmer)
+	_, reply.HasPerform = s.plugin.(plugins.Performer)
 	return reply, nil
 }
 
-// Check asks the plugin's Checker; without one there are no complaints.
+// Check calls the plugin's Checker, if it has one.
 func (s *server) Check(ctx context.Context, message *wire.CheckRequest) (reply *wire.CheckReply, err error) {
 	checker, ok := s.plugin.(plugins.Checker)
 	if !ok {
 		return &wire.CheckReply{}, nil
 	}
-	err = s.guarded("Check", func() error {
+	err = s.runCall("Check", func() error {
 		request, err := wire.DecodeRequest(s.plugin.Describe().Schema, message.GetRequest())
 		if err != nil {
 			return err
 		}
-		reply = wire.EncodeComplaints(checker.Check(ctx, request))
+		reply = wire.EncodeDiagnostics(checker.Check(ctx, request))
 		return nil
 	})
 	if err != nil {
@@ -67,14 +67,14 @@ func (s *server) Check(ctx context.Context, message *wire.CheckRequest) (reply *
 	return reply, nil
 }
 
-// Plan makes one plan over one stream.
-func (s *server) Plan(stream duplex) error {
-	return s.serve("Plan", stream, func(session *session, start *start) error {
+// Plan calls the plugin's Plan and sends the result in parts.
+func (s *server) Plan(stream callStream) error {
+	return s.serve("Plan", stream, func(session *session, start *callStart) error {
 		request, err := wire.DecodeRequest(s.plugin.Describe().Schema, start.message.GetRequest())
 		if err != nil {
 			return err
 		}
-		request.Earlier = start.earlier
+		request.Earlier = start.previousResults
 		plan, err := s.plugin.Plan(stream.Context(), request, session)
 		if err != nil {
 			return err
@@ -85,35 +85,35 @@ func (s *server) Plan(stream duplex) error {
 	})
 }
 
-// Confirm asks the plugin's Confirmer whether an action was done.
-func (s *server) Confirm(stream duplex) error {
+// Confirm calls the plugin's Confirmer.
+func (s *server) Confirm(stream callStream) error {
 	confirmer, ok := s.plugin.(plugins.Confirmer)
 	if !ok {
-		return status.Error(codes.Unimplemented, "the plugin confirms no actions")
+		return status.Error(codes.Unimplemented, "the plugin does not implement Confirm")
 	}
-	return s.onAction("Confirm", stream, func(session *session, action plugins.Action) (plugins.Result, error) {
+	return s.serveAction("Confirm", stream, func(session *session, action plugins.Action) (plugins.Result, error) {
 		return confirmer.Confirm(stream.Context(), action, session)
 	})
 }
 
-// Perform has the plugin's Performer do a custom action.
-func (s *server) Perform(stream duplex) error {
+// Perform calls the plugin's Performer.
+func (s *server) Perform(stream callStream) error {
 	performer, ok := s.plugin.(plugins.Performer)
 	if !ok {
-		return status.Error(codes.Unimplemented, "the plugin performs no actions")
+		return status.Error(codes.Unimplemented, "the plugin does not implement Perform")
 	}
-	return s.onAction("Perform", stream, func(session *session, action plugins.Action) (plugins.Result, error) {
-		return performer.Perform(stream.Context(), action, hands{session})
+	return s.serveAction("Perform", stream, func(session *session, action plugins.Action) (plugins.Result, error) {
+		return performer.Perform(stream.Context(), action, executor{session})
 	})
 }
 
-func (s *server) onAction(call string, stream duplex, do func(*session, plugins.Action) (plugins.Result, error)) error {
-	return s.serve(call, stream, func(session *session, start *start) error {
+func (s *server) serveAction(call string, stream callStream, fn func(*session, plugins.Action) (plugins.Result, error)) error {
+	return s.serve(call, stream, func(session *session, start *callStart) error {
 		action, err := wire.DecodeAction(start.message.GetStrings(), start.message.GetAction())
 		if err != nil {
 			return err
 		}
-		result, err := do(session, action)
+		result, err := fn(session, action)
 		if err != nil {
 			return err
 		}
@@ -121,18 +121,18 @@ func (s *server) onAction(call string, stream duplex, do func(*session, plugins.
 	})
 }
 
-// serve runs one call over its stream. What the plugin's code fails with is
-// the call's result, not the stream's error, so that its type survives.
-func (s *server) serve(call string, stream duplex, do func(*session, *start) error) error {
+// serve runs one streaming call. An error from the plugin is sent as a Failure message
+// rather than as the stream's status, which preserves its type.
+func (s *server) serve(call string, stream callStream, fn func(*session, *callStart) error) error {
 	start, err := receiveStart(stream)
 	if err != nil {
 		return err
 	}
 	session := newSession(stream, start.level(), s.fallback)
 	defer session.close()
-	defer release()
+	defer releaseMemory()
 	go session.receive()
-	err = s.guarded(call, func() error { return do(session, start) })
+	err = s.runCall(call, func() error { return fn(session, start) })
 	if err == nil {
 		return nil
 	}
@@ -143,44 +143,79 @@ func (s *server) serve(call string, stream duplex, do func(*session, *start) err
 	return session.send(&wire.FromPlugin{Message: failure})
 }
 
-// idleMemory is how much a plugin may keep that waits for its next call.
-const idleMemory = 32 << 20
+// maxIdleMemory is the heap size in bytes that a plugin may keep between calls.
+const maxIdleMemory = 32 << 20
 
-// release gives back what a call left behind, if it is much: a run has several
-// plugins, of which a few plan at a time and the others wait.
-func release() {
+// releaseMemory returns a large heap to the operating system. A run starts several
+// plugins, and most of them are idle at any time.
+func releaseMemory() {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	if m.HeapSys-m.HeapReleased > idleMemory {
-		go debug.FreeOSMemory() // the host has the result already
+	if m.HeapSys-m.HeapReleased > maxIdleMemory {
+		go debug.FreeOSMemory() // the host already has the result
 	}
 }
 
-// guarded turns a panic into an error that names the author's line; its stack goes to standard error,
-// where the host keeps the last lines. It also takes go-plugin's pipe away
-// from os.Stderr: what is written there just before the process ends would
-// be lost in it.
-func (s *server) guarded(call string, do func() error) (err error) {
-	s.starting.Lock()
+// runCall runs plugin code. A panic becomes an error with its source location, and the
+// stack goes to standard error, of which the host keeps the last lines. runCall also
+// restores os.Stderr, because output written to go-plugin's pipe just before the process
+// exits would be lost.
+func (s *server) runCall(call string, fn func() error) (err error) {
+	s.callsMu.Lock()
 	s.calls.Add(1)
-	s.starting.Unlock()
+	s.callsMu.Unlock()
 	defer s.calls.Done()
-	if s.restore != nil {
-		s.restored.Do(s.restore)
+	if s.restoreStderr != nil {
+		s.restoreOnce.Do(s.restoreStderr)
 	}
 	defer func() {
 		if value := recover(); value != nil {
-			err = &wire.Error{Text: fmt.Sprintf("panic in %s: %v%s", call, value, culprit()), Panic: true}
+			err = &wire.Error{Text: fmt.Sprintf("panic in %s: %v%s", call, value, panicLocation()), Panic: true}
 			_, _ = fmt.Fprintf(s.stderr, "%v\n%s", err, stack())
 		}
 	}()
-	return do()
+	return fn()
 }
 
-// settle waits until the calls have ended. Their contexts end with the
-// connection; a call that does not heed its own is killed by the host.
-func (s *server) settle() {
-	s.starting.Lock()
-	defer s.starting.Unlock()
+// wait blocks until all calls have returned. Closing the connection cancels their
+// contexts; the host kills a plugin that ignores that.
+func (s *server) wait() {
+	s.callsMu.Lock()
+	defer s.callsMu.Unlock()
 	s.calls.Wait()
+}
+
+// callStart holds the messages that the host sends at the start of a call.
+type callStart struct {
+	message         *wire.Start
+	previousResults []plugins.Result
+}
+
+func (s *callStart) level() slog.Level { return slog.Level(s.message.GetLogLevel()) }
+
+// receiveStart reads the Start message and the previous results that follow it.
+func receiveStart(stream callStream) (*callStart, error) {
+	first, err := stream.Recv()
+	if err != nil {
+		return nil, fmt.Errorf("receiving the start of a call: %w", err)
+	}
+	message := first.GetStart()
+	if message == nil {
+		return nil, status.Errorf(codes.InvalidArgument, "expected Start, got %T", first.GetMessage())
+	}
+	start := &callStart{message: message}
+	for range message.GetPreviousResultParts() {
+		next, err := stream.Recv()
+		if err != nil {
+			return nil, fmt.Errorf("receiving the results of earlier rounds: %w", err)
+		}
+		part, ok := next.GetMessage().(*wire.FromHost_PreviousResults)
+		if !ok {
+			return nil, status.Errorf(codes.InvalidArgument, "expected PreviousResults, got %T", next.GetMessage())
+		}
+		for _, result := range part.PreviousResults.GetResults() {
+			start.previousResults = append(start.previousResults, wire.DecodeResult(result))
+		}
+	}
+	return start, nil
 }

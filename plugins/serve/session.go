@@ -14,43 +14,42 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// progressEvery is how often progress is sent at most: a person sees no more.
-const progressEvery = 50 * time.Millisecond
+// progressInterval is the minimum time between progress messages.
+const progressInterval = 50 * time.Millisecond
 
-// errOver says that the host's ear was used after the call had ended.
-var errOver = errors.New("the call this host belongs to is over")
+var errSessionClosed = errors.New("the host was used after its call had returned")
 
-// session is one call's stream, as the plugin's code sees it: plugins.Host.
+// session implements plugins.Host over the stream of one call.
 type session struct {
-	stream   duplex
-	logger   *slog.Logger
-	level    slog.Level
-	sending  sync.Mutex // a stream takes one sender at a time
-	closed   chan struct{}
-	closeAll sync.Once
+	stream    callStream
+	logger    *slog.Logger
+	level     slog.Level
+	sendMu    sync.Mutex // a gRPC stream allows one sender at a time
+	closed    chan struct{}
+	closeOnce sync.Once
 
-	mu       sync.Mutex
-	next     uint64
-	waiting  map[uint64]*pending
-	progress time.Time // when it was last sent
+	mu           sync.Mutex
+	lastID       uint64
+	pending      map[uint64]*pendingQuery
+	lastProgress time.Time
 }
 
-// pending is a question whose answer has not come yet.
-type pending struct {
-	parts  [][]byte
-	answer chan *wire.Answer // the last part; has room for it
+// pendingQuery collects the parts of a response.
+type pendingQuery struct {
+	parts [][]byte
+	last  chan *wire.Response // buffered; receives the last part
 }
 
-func newSession(stream duplex, level slog.Level, fallback slog.Handler) *session {
-	s := &session{stream: stream, level: level, closed: make(chan struct{}), waiting: make(map[uint64]*pending)}
+func newSession(stream callStream, level slog.Level, fallback slog.Handler) *session {
+	s := &session{stream: stream, level: level, closed: make(chan struct{}), pending: make(map[uint64]*pendingQuery)}
 	s.logger = slog.New(&logHandler{session: s, fallback: fallback})
 	return s
 }
 
-// close ends every wait; what comes later finds the session over.
-func (s *session) close() { s.closeAll.Do(func() { close(s.closed) }) }
+// close fails all pending and future requests.
+func (s *session) close() { s.closeOnce.Do(func() { close(s.closed) }) }
 
-func (s *session) over() bool {
+func (s *session) isClosed() bool {
 	select {
 	case <-s.closed:
 		return true
@@ -59,12 +58,11 @@ func (s *session) over() bool {
 	}
 }
 
-// send hands one message to the host, in the order of the calls.
 func (s *session) send(message *wire.FromPlugin) error {
-	s.sending.Lock()
-	defer s.sending.Unlock()
-	if s.over() {
-		return errOver
+	s.sendMu.Lock()
+	defer s.sendMu.Unlock()
+	if s.isClosed() {
+		return errSessionClosed
 	}
 	if err := s.stream.Send(message); err != nil {
 		return fmt.Errorf("sending to the host: %w", err)
@@ -72,7 +70,7 @@ func (s *session) send(message *wire.FromPlugin) error {
 	return nil
 }
 
-// receive takes the host's answers until the stream ends.
+// receive dispatches responses until the stream ends.
 func (s *session) receive() {
 	defer s.close()
 	for {
@@ -80,50 +78,47 @@ func (s *session) receive() {
 		if err != nil {
 			return
 		}
-		if part := message.GetAnswer(); part != nil {
-			s.take(part)
+		if part := message.GetResponse(); part != nil {
+			s.addPart(part)
 		}
 	}
 }
 
-// take joins a part to its answer. Parts of an answer that nobody waits for
-// any more are dropped.
-func (s *session) take(part *wire.Answer) {
+// addPart adds a part to its response. Parts for an abandoned query are dropped.
+func (s *session) addPart(part *wire.Response) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	waiting, ok := s.waiting[part.GetId()]
+	p, ok := s.pending[part.GetId()]
 	if !ok {
 		return
 	}
-	waiting.parts = append(waiting.parts, part.GetBody())
+	p.parts = append(p.parts, part.GetBody())
 	if part.GetLast() {
-		delete(s.waiting, part.GetId())
-		waiting.answer <- part
+		delete(s.pending, part.GetId())
+		p.last <- part
 	}
 }
 
-// Ask sends a question and waits for its answer. It may be called from
-// several goroutines; the answers come in any order.
-func (s *session) Ask(ctx context.Context, question mq.Question) (mq.Answer, error) {
-	return s.exchange(ctx, func(id uint64) *wire.FromPlugin {
-		return &wire.FromPlugin{Message: &wire.FromPlugin_Question{Question: wire.EncodeQuestion(id, question)}}
+// Query sends a query and waits for the response. It is safe for concurrent use.
+func (s *session) Ask(ctx context.Context, query mq.Question) (mq.Answer, error) {
+	return s.roundTrip(ctx, func(id uint64) *wire.FromPlugin {
+		return &wire.FromPlugin{Message: &wire.FromPlugin_Query{Query: wire.EncodeQuery(id, query)}}
 	})
 }
 
-// exchange sends what message makes of a fresh id and waits for the answer to
-// that id.
-func (s *session) exchange(ctx context.Context, message func(id uint64) *wire.FromPlugin) (mq.Answer, error) {
+// roundTrip sends the message built for a new ID and waits for its response.
+func (s *session) roundTrip(ctx context.Context, message func(id uint64) *wire.FromPlugin) (mq.Answer, error) {
 	if err := ctx.Err(); err != nil {
 		return mq.Answer{}, err
 	}
-	id, waiting := s.expect()
-	defer s.forget(id)
+	id, p := s.register()
+	defer s.unregister(id)
 	if err := s.send(message(id)); err != nil {
 		return mq.Answer{}, err
 	}
 	select {
-	case last := <-waiting.answer:
-		return wire.DecodeAnswer(last, joined(waiting.parts))
+	case last := <-p.last:
+		return wire.DecodeResponse(last, joinParts(p.parts))
 	case <-ctx.Done():
 		_ = s.send(&wire.FromPlugin{Message: &wire.FromPlugin_Cancel{Cancel: &wire.Cancel{Id: id}}})
 		return mq.Answer{}, ctx.Err()
@@ -131,61 +126,61 @@ func (s *session) exchange(ctx context.Context, message func(id uint64) *wire.Fr
 		if err := s.stream.Context().Err(); err != nil {
 			return mq.Answer{}, err
 		}
-		return mq.Answer{}, errOver
+		return mq.Answer{}, errSessionClosed
 	}
 }
 
-// joined puts the parts of an answer together. An answer may have many megabytes,
-// so that it is copied once, and one of a single part not at all.
-func joined(parts [][]byte) []byte {
+// joinParts concatenates parts. A response can be many megabytes, so a single part is not
+// copied.
+func joinParts(parts [][]byte) []byte {
 	if len(parts) == 1 {
 		return parts[0]
 	}
 	return bytes.Join(parts, nil)
 }
 
-func (s *session) expect() (uint64, *pending) {
+func (s *session) register() (uint64, *pendingQuery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.next++
-	waiting := &pending{answer: make(chan *wire.Answer, 1)}
-	s.waiting[s.next] = waiting
-	return s.next, waiting
+	s.lastID++
+	p := &pendingQuery{last: make(chan *wire.Response, 1)}
+	s.pending[s.lastID] = p
+	return s.lastID, p
 }
 
-func (s *session) forget(id uint64) {
+func (s *session) unregister(id uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.waiting, id)
+	delete(s.pending, id)
 }
 
-// Progress tells a person how far it is; what comes too fast for one is
-// dropped, but not the end.
-func (s *session) Progress(done, total int64, what string) {
+// Progress sends a progress message, at most once per progressInterval. The final one is
+// always sent.
+func (s *session) Progress(done, total int64, label string) {
 	now := time.Now()
 	s.mu.Lock()
-	tooSoon := now.Sub(s.progress) < progressEvery && done != total
+	tooSoon := now.Sub(s.lastProgress) < progressInterval && done != total
 	if !tooSoon {
-		s.progress = now
+		s.lastProgress = now
 	}
 	s.mu.Unlock()
 	if tooSoon {
 		return
 	}
-	progress := &wire.Progress{Done: done, Total: total, What: what}
+	progress := &wire.Progress{Done: done, Total: total, Label: label}
 	_ = s.send(&wire.FromPlugin{Message: &wire.FromPlugin_Progress{Progress: progress}})
 }
 
-// Log gives the logger whose records travel on this stream.
+// Log returns a logger that writes to this stream.
 func (s *session) Log() *slog.Logger { return s.logger }
 
-// hands adds to a session what a Performer may do.
-type hands struct{ *session }
+// executor implements plugins.Executor.
+type executor struct{ *session }
 
-// Do sends the action's own command; the host refuses any other.
-func (h hands) Do(ctx context.Context, command plugins.Command) (mq.Answer, error) {
-	return h.exchange(ctx, func(id uint64) *wire.FromPlugin {
-		do := &wire.Do{Id: id, Command: wire.EncodeCommand(command)}
-		return &wire.FromPlugin{Message: &wire.FromPlugin_Do{Do: do}}
+// Do sends the action's command. The host refuses any other.
+func (h executor) Do(ctx context.Context, command plugins.Command) (mq.Answer, error) {
+	return h.roundTrip(ctx, func(id uint64) *wire.FromPlugin {
+		execute := &wire.Execute{Id: id, Command: wire.EncodeCommand(command)}
+		return &wire.FromPlugin{Message: &wire.FromPlugin_Execute{Execute: execute}}
 	})
 }

@@ -1,8 +1,7 @@
-// Package registry knows which plugins there are: the built-in ones, and those of
-// others in the one directory that the configuration names. It holds each of
-// these against the lock file of the configuration, which the operator owns,
-// and starts none that is not in it or differs from it.
+// Package registry locates plugins: the built-in ones, and third-party ones in the
+// configured plugin directory. A third-party plugin is started only if it matches its
+// entry in the operator's lock file.
 //
-// Listing starts nothing. [Roster.Lock] starts a plugin that is not locked yet,
-// once, to learn its version: that is what who calls it agrees to.
+// Listing never starts a plugin. [Registry.Lock] starts an unlocked plugin once, to read
+// its version; calling it implies consent to that.
 package registry

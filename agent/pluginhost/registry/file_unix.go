@@ -11,27 +11,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// suffix ends the name of a file that can be run.
+// suffix is the file name extension of executables.
 const suffix = ""
 
-// executable tells whether this user may run a file.
-func executable(path string) bool { return unix.Access(path, unix.X_OK) == nil }
+func isExecutable(path string) bool { return unix.Access(path, unix.X_OK) == nil }
 
-// own gives a file the owner and the group of the one that it replaces, where
-// this user may: root may change a lock file that another user has to read.
-func own(file *os.File, old fs.FileInfo) error {
-	was, ok := old.Sys().(*syscall.Stat_t)
+// copyOwner gives file the owner and group of old when running as root, which may edit a
+// lock file that another user must read.
+func copyOwner(file *os.File, old fs.FileInfo) error {
+	stat, ok := old.Sys().(*syscall.Stat_t)
 	if !ok || os.Geteuid() != 0 {
 		return nil
 	}
-	return file.Chown(int(was.Uid), int(was.Gid))
+	return file.Chown(int(stat.Uid), int(stat.Gid))
 }
 
 // syncDir makes a rename in a directory durable.
 func syncDir(dir string) error {
-	open, err := os.Open(dir)
+	f, err := os.Open(dir)
 	if err != nil {
 		return err
 	}
-	return errors.Join(open.Sync(), open.Close())
+	return errors.Join(f.Sync(), f.Close())
 }

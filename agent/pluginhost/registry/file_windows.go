@@ -5,18 +5,18 @@ import (
 	"os"
 )
 
-// suffix ends the name of a file that can be run.
+// suffix is the file name extension of executables.
 const suffix = ".exe"
 
-// executable is told by the name of a file here.
-func executable(string) bool { return true }
+// isExecutable returns true, because Windows goes by the file name.
+func isExecutable(string) bool { return true }
 
-// exposed is not told here: who owns a file and may write it is in its access
-// list, of which the mode shows nothing. The hash alone protects.
-func exposed(string) (State, string) { return "", "" }
+// checkTrusted accepts every path. Windows keeps ownership and permissions in ACLs, which
+// the file mode does not show, so only the hash protects a plugin.
+func checkTrusted(string) (State, string) { return "", "" }
 
-// own changes nothing: a new file takes the access list of its directory.
-func own(*os.File, fs.FileInfo) error { return nil }
+// copyOwner does nothing, because a new file inherits its directory's ACL.
+func copyOwner(*os.File, fs.FileInfo) error { return nil }
 
-// syncDir does nothing: a directory can't be opened to be synced.
+// syncDir does nothing, because Windows cannot sync a directory.
 func syncDir(string) error { return nil }

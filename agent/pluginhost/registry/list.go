@@ -13,42 +13,41 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Entry is a plugin in a list.
+// Entry describes a plugin in a listing.
 type Entry struct {
-	Name    string `json:"name"`    // of a file that no plugin can have: what stands after the prefix
-	Version string `json:"version"` // as it was locked; empty: not known, as of what was never started
-	Origin  string `json:"origin"`  // built-in, or the path of its file
-	SHA256  string `json:"sha256"`  // of its file as it is; empty: it can't be read
-	State   State  `json:"state"`
-	Why     string `json:"why,omitempty"` // it is not started
-	Fix     string `json:"fix,omitempty"` // the command that would allow it
+	Name                            string                        `json:"name"`    // file name without the prefix; may be invalid
+	Version                         string                        `json:"version"` // the locked version; empty if unknown
+	Origin                          string                        `json:"origin"`  // "built-in" or the path of the file
+	SHA256                          string                        `json:"sha256"`  // current hash of the file; empty if unreadable
+	State                           State                         `json:"state"`
+	Why/*rename:Why:Reason*/ string        `json:"why,omitempty"` // why it will not be started
+	Fix                             string                        `json:"fix,omitempty"` // the command that would allow it
 }
 
-// List gives the plugins of others, by name: the files of the directory, and
-// what is locked and has none there. It starts nothing. The list is good with
-// an error too: one of [ReadLock], under which nothing is locked, or that of a
-// directory that can't be read.
+// List returns the third-party plugins sorted by name: the files in the plugin directory,
+// and locked plugins whose file is missing. It starts nothing. The list is valid even
+// with an error, which comes from [ReadLock] or from reading the directory.
 func (r *Roster) List() ([]Entry, error) {
-	lock, lockErr := r.lock()
-	names, err := r.files()
+	lock, lockErr := r.readLock()
+	names, err := r.installedNames()
 	var list []Entry
 	for _, name := range names {
-		list = append(list, r.entry(name, lock, lockErr))
+		list = append(list, r.installedEntry(name, lock, lockErr))
 	}
 	for _, p := range lock.Plugins {
 		if !slices.Contains(names, p.Name) {
-			list = append(list, r.absent(p))
+			list = append(list, r.missingEntry(p))
 		}
 	}
 	slices.SortStableFunc(list, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	return list, errors.Join(lockErr, err)
 }
 
-// Names gives the names under which plugins are known: the built-in ones,
-// those that are locked and those that have a file, sound or not.
+// Names returns the names of all built-in, locked and installed plugins, whether or not
+// they can be started.
 func (r *Roster) Names() []string {
 	names := slices.Clone(r.Builtins)
-	list, _ := r.List() // what can't be read is not known
+	list, _ := r.List() // on error, use the partial list
 	for _, e := range list {
 		if plugins.CheckName(e.Name) == "" {
 			names = append(names, e.Name)
@@ -58,9 +57,9 @@ func (r *Roster) Names() []string {
 	return slices.Compact(names)
 }
 
-// files gives the names of the plugins that have a file in the directory. One
-// that is not there has none.
-func (r *Roster) files() ([]string, error) {
+// installedNames returns the names of the plugins in the plugin directory, which need not
+// exist.
+func (r *Roster) installedNames() ([]string, error) {
 	if r.Settings.Directory == "" {
 		return nil, nil
 	}
@@ -70,72 +69,73 @@ func (r *Roster) files() ([]string, error) {
 	}
 	var names []string
 	for _, file := range found {
-		if name, ok := nameOf(file.Name()); ok {
+		if name, ok := pluginName(file.Name()); ok {
 			names = append(names, name)
 		}
 	}
 	if err != nil {
-		err = fmt.Errorf("looking for plugins: %w", err)
+		err = fmt.Errorf("listing plugins: %w", err)
 	}
 	return names, err
 }
 
-// nameOf gives the plugin's name of a file's; false: it is no plugin's.
-func nameOf(file string) (string, bool) {
+// pluginName returns the plugin name for a file name and reports whether the file is a
+// plugin.
+func pluginName(file string) (string, bool) {
 	name, ok := strings.CutPrefix(file, prefix)
-	name, ends := strings.CutSuffix(name, suffix)
-	return name, ok && ends
+	name, hasSuffix := strings.CutSuffix(name, suffix)
+	return name, ok && hasSuffix
 }
 
-// entry says how a file in the directory stands.
-func (r *Roster) entry(name string, lock policies.Lock, lockErr error) Entry {
+// installedEntry returns the entry for a file in the plugin directory.
+func (r *Roster) installedEntry(name string, lock policies.Lock, lockErr error) Entry {
 	e := Entry{Name: name, Origin: filepath.Join(r.Settings.Directory, FileName(name))}
 	problem := plugins.CheckName(name)
-	state, why := look(e.Origin)
-	var unread error
-	e.SHA256, unread = pluginhost.Hash(e.Origin)
+	state, reason := checkFile(e.Origin)
+	var hashErr error
+	e.SHA256, hashErr = pluginhost.Hash(e.Origin)
 	switch {
-	case r.builtin(name):
-		e.State, e.Why = Shadows, shadows
+	case r.isBuiltin(name):
+		e.State, e.Why = Shadows, reasonShadows
 	case problem != "":
 		e.State, e.Why = Broken, problem
 	case state != "":
-		e.State, e.Why = state, why
-	case unread != nil:
-		e.State, e.Why = Broken, unread.Error()
+		e.State, e.Why = state, reason
+	case hashErr != nil:
+		e.State, e.Why = Broken, hashErr.Error()
 	case lockErr != nil:
-		e.State, e.Why = Broken, policies.LockName+" has mistakes, and allows nothing"
+		e.State, e.Why = Broken, policies.LockName+" has errors, so no third-party plugin is allowed"
 	default:
-		r.compare(&e, lock)
+		r.compareWithLock(&e, lock)
 	}
 	return e
 }
 
-// compare holds a sound file against the lock.
-func (r *Roster) compare(e *Entry, lock policies.Lock) {
-	p, refused := r.allowed(e.Name, lock)
+// compareWithLock sets the state of a usable file from the lock file.
+func (r *Roster) compareWithLock(e *Entry, lock policies.Lock) {
+	p, refused := r.findEntry(e.Name, lock)
 	want := p.SHA256[Platform()]
 	switch {
 	case refused != nil:
-		e.State, e.Why, e.Fix = refused.State, refused.Why, refused.Fix
+		e.State, e.Why, e.Fix = refused.State, refused.Reason, refused.Fix
 	case want != e.SHA256:
 		e.State, e.Fix = Differs, r.command("plugin", "lock", "--replace", e.Name)
-		e.Why = fmt.Sprintf("%s says version %s, SHA-256 %s", lock.File, p.Version, want)
+		e.Why = fmt.Sprintf("%s expects version %s, SHA-256 %s", lock.File, p.Version, want)
 	default:
 		e.State, e.Version = Locked, p.Version
 	}
 }
 
-// absent says how what is locked and has no file stands.
-func (r *Roster) absent(p policies.LockedPlugin) Entry {
+// missingEntry returns the entry for a locked plugin that has no file.
+func (r *Roster) missingEntry(p policies.LockedPlugin) Entry {
 	e := Entry{Name: p.Name, Version: p.Version, Origin: filepath.Join(r.Settings.Directory, FileName(p.Name)), State: Missing}
 	switch {
-	case r.builtin(p.Name):
-		e.State, e.Why = Shadows, shadows
+	case r.isBuiltin(p.Name):
+		e.State, e.Why = Shadows, reasonShadows
 	case r.Settings.Directory == "":
-		e.Origin, e.Why = "", `the configuration names no directory of plugins: plugins { directory = "..." }`
+		e.Origin, e.Why = "", reasonNoDirectory
 	default:
-		e.Why = "there is no file " + e.Origin
+		e.Why = e.Origin + " does not exist"
 	}
 	return e
 }

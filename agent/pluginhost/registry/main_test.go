@@ -17,15 +17,15 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// TestMain lets the test binary be a plugin, by its name or where a script calls
-// it as one; and another process that locks one.
+// TestMain lets the test binary act as a plugin, when it has a plugin's file name or a
+// script calls it with "serve", or as another process that locks a plugin.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == "serve" {
-		serve.Plugin(fake{os.Args[2], os.Args[3]})
+		serve.Plugin(fakePlugin{os.Args[2], os.Args[3]})
 		return
 	}
-	if name, ok := nameOf(filepath.Base(os.Args[0])); ok {
-		serve.Plugin(fake{name, "2.0.0"})
+	if name, ok := pluginName(filepath.Base(os.Args[0])); ok {
+		serve.Plugin(fakePlugin{name, "2.0.0"})
 		return
 	}
 	if len(os.Args) == 4 && os.Args[1] == "lock" {
@@ -39,24 +39,23 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// fake is a plugin of somebody else.
-type fake struct{ name, version string }
+type fakePlugin struct{ name, version string }
 
-func (f fake) Describe() plugins.Description {
+func (f fakePlugin) Describe() plugins.Description {
 	return plugins.Description{Name: f.name, Version: f.version, Doc: "Does nothing."}
 }
 
-func (f fake) Plan(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
+func (f fakePlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
 	return plugins.Plan{}, nil
 }
 
-// site is a configuration directory and one of plugins.
+// site is a registry with temporary configuration and plugin directories.
 type site struct {
 	*testing.T
 	*Roster
 }
 
-// newSite makes both; the built-in plugin is journal.
+// newSite returns a site whose only built-in plugin is journal.
 func newSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{t, &Roster{
@@ -75,19 +74,17 @@ func (s *site) must(err error) {
 	}
 }
 
-// path is the file of a plugin.
+// path returns the path of a plugin's file.
 func (s *site) path(name string) string { return filepath.Join(s.Settings.Directory, prefix+name) }
 
-// script writes a plugin that is a script of the shell; with lines of its own
-// before it serves.
-func (s *site) script(name, version string, lines ...string) string {
+// installScript installs a shell script that runs lines and then serves a fakePlugin.
+func (s *site) installScript(name, version string, lines ...string) string {
 	s.Helper()
 	s.writeScript(s.path(name), name, version, lines...)
 	return s.path(name)
 }
 
-// writeScript puts the file in its place as a whole: it may be about to be
-// started.
+// writeScript writes such a script atomically, because it may be started concurrently.
 func (s *site) writeScript(path, name, version string, lines ...string) {
 	s.Helper()
 	self, err := os.Executable()
@@ -97,8 +94,8 @@ func (s *site) writeScript(path, name, version string, lines ...string) {
 	s.must(os.Rename(path+".new", path))
 }
 
-// binary puts a program in the place of a plugin's file.
-func (s *site) binary(name string) string {
+// installBinary installs a copy of the test binary as a plugin.
+func (s *site) installBinary(name string) string {
 	s.Helper()
 	self, err := os.Executable()
 	s.must(err)
@@ -112,15 +109,14 @@ func (s *site) binary(name string) string {
 	return s.path(name)
 }
 
-// lockIt locks a plugin, which has to succeed.
-func (s *site) lockIt(l Locking) Change {
+func (s *site) mustLock(opts Locking) Change {
 	s.Helper()
-	c, err := s.Lock(s.Context(), l)
+	c, err := s.Lock(s.Context(), opts)
 	s.must(err)
 	return c
 }
 
-// lockText is the lock file as it is; empty: there is none.
+// lockText returns the contents of the lock file, or "" if it does not exist.
 func (s *site) lockText() string {
 	s.Helper()
 	text, err := os.ReadFile(filepath.Join(s.Config, policies.LockName))
@@ -130,8 +126,7 @@ func (s *site) lockText() string {
 	return string(text)
 }
 
-// starts starts a plugin and ends it, and gives what kept it from starting.
-func (s *site) starts(name string) error {
+func (s *site) startAndStop(name string) error {
 	process, err := s.Start(s.Context(), name, nil)
 	if err != nil {
 		return err
@@ -139,8 +134,8 @@ func (s *site) starts(name string) error {
 	return process.Stop()
 }
 
-// refused checks that an error is a refusal in a state.
-func (s *site) refused(err error, want State) *RefusedError {
+// assertRefused checks that err is a RefusedError with the given state.
+func (s *site) assertRefused(err error, want State) *RefusedError {
 	s.Helper()
 	var refused *RefusedError
 	if !errors.As(err, &refused) || refused.State != want {
@@ -149,8 +144,7 @@ func (s *site) refused(err error, want State) *RefusedError {
 	return refused
 }
 
-// state gives how a plugin stands in the list.
-func (s *site) state(name string) Entry {
+func (s *site) listEntry(name string) Entry {
 	s.Helper()
 	list, err := s.List()
 	s.must(err)

@@ -13,89 +13,87 @@ import (
 	"syscall"
 )
 
-// exposed says who else could put something in the place of a file, or of one
-// that is made there; empty: nobody. As sshd and sudo do, it asks of the file,
-// of each directory above it and of each link on the way that root or this
-// user owns it: an owner may change the mode, or lead a link elsewhere between
-// two looks. A group counts as its owner, who chose it.
-func exposed(path string) (State, string) {
+// checkTrusted returns a state and reason if another user could replace or create the
+// file at path, and empty strings otherwise. Like sshd and sudo, it requires the file,
+// every parent directory and every symbolic link on the way to belong to root or the
+// current user, because an owner can change a mode or a link after the check. Group write
+// access is allowed, since the owner chose the group.
+func checkTrusted(path string) (State, string) {
 	absolute, err := filepath.Abs(path)
 	if err != nil {
 		return Broken, err.Error()
 	}
-	return (&walk{look: os.Lstat, owner: ownerOf, self: os.Geteuid(), links: maxLinks}).along(absolute, 0)
+	return (&pathChecker{lstat: os.Lstat, owner: ownerOf, self: os.Geteuid(), linksLeft: maxLinks}).check(absolute, 0)
 }
 
-// maxLinks is how many links a path may lead through, as on Linux.
+// maxLinks is the number of symbolic links followed in one path, as on Linux.
 const maxLinks = 40
 
-// walk looks at all that a path leads through.
-type walk struct {
-	look  func(string) (fs.FileInfo, error)
-	owner func(fs.FileInfo) (uid int, known bool)
-	self  int // this user
-	links int // that may still be followed
+// pathChecker checks every component of a path.
+type pathChecker struct {
+	lstat     func(string) (fs.FileInfo, error)
+	owner     func(fs.FileInfo) (uid int, known bool)
+	self      int // the current user's ID
+	linksLeft int
 }
 
-// along looks at what stands above a path, at what is there, and at what that
-// leads to if it is a link. above is how far it is from the file: 0 is the
-// file itself, 1 the directory that it lies in.
-func (w *walk) along(path string, above int) (State, string) {
+// check checks path, its parents and, for a symbolic link, its target. depth is the
+// distance from the final file: 0 for the file, 1 for its directory.
+func (w *pathChecker) check(path string, depth int) (State, string) {
 	parent := filepath.Dir(path)
 	if parent != path {
-		if state, why := w.along(parent, above+1); state != "" {
-			return state, why
+		if state, reason := w.check(parent, depth+1); state != "" {
+			return state, reason
 		}
 	}
-	info, err := w.look(path)
+	info, err := w.lstat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return "", "" // it is made by whom its directory belongs to
+		return "", "" // only users who can write its directory can create it
 	case err != nil:
 		return Broken, err.Error()
 	}
-	if state, why := w.judge(path, info, above); state != "" || info.Mode().Type() != fs.ModeSymlink {
-		return state, why
+	if state, reason := w.checkComponent(path, info, depth); state != "" || info.Mode().Type() != fs.ModeSymlink {
+		return state, reason
 	}
-	if w.links--; w.links < 0 {
-		return Broken, path + " leads through too many links"
+	if w.linksLeft--; w.linksLeft < 0 {
+		return Broken, path + ": too many symbolic links"
 	}
-	to, err := os.Readlink(path)
+	target, err := os.Readlink(path)
 	if err != nil {
 		return Broken, err.Error()
 	}
-	if !filepath.IsAbs(to) {
-		// What stands above was looked at; ".." leads up from where that really is.
+	if !filepath.IsAbs(target) {
+		// The parents have been checked. Resolve them so that ".." works correctly.
 		if parent, err = filepath.EvalSymlinks(parent); err != nil {
 			return Broken, err.Error()
 		}
-		to = filepath.Join(parent, to)
+		target = filepath.Join(parent, target)
 	}
-	return w.along(filepath.Clean(to), above)
+	return w.check(filepath.Clean(target), depth)
 }
 
-const everybody fs.FileMode = 0o002
+const worldWritable fs.FileMode = 0o002
 
-// judge says what is wrong with one file, directory or link. A directory in
-// which everybody makes files may stand above if it is sticky, as /tmp is:
-// the bit keeps what belongs to others. What holds the file itself may not be
-// one: anybody could lay another beside it.
-func (w *walk) judge(path string, info fs.FileInfo, above int) (State, string) {
+// checkComponent checks one file, directory or link. A world-writable ancestor is allowed
+// if it is sticky, like /tmp, because users cannot then replace each other's entries. The
+// file's own directory must never be world-writable, because anyone could add a file to
+// it.
+func (w *pathChecker) checkComponent(path string, info fs.FileInfo, depth int) (State, string) {
 	owner, known := w.owner(info)
 	if !known {
-		return Broken, "the system does not tell who owns " + path
+		return Broken, "cannot determine the owner of " + path
 	}
 	if owner != 0 && owner != w.self {
-		return Foreign, fmt.Sprintf("%s belongs to %s, and not to root or %s, as whom this runs: chown", path, userName(owner), userName(w.self))
+		return Foreign, fmt.Sprintf("%s belongs to %s, not to root or the current user (%s); run chown", path, userName(owner), userName(w.self))
 	}
-	sticky := info.Mode()&fs.ModeSticky != 0 && above > 1
-	if info.Mode().Type() != fs.ModeSymlink && info.Mode().Perm()&everybody != 0 && !sticky {
-		return Writable, fmt.Sprintf("every user may write %s: chmod o-w", path)
+	sticky := info.Mode()&fs.ModeSticky != 0 && depth > 1
+	if info.Mode().Type() != fs.ModeSymlink && info.Mode().Perm()&worldWritable != 0 && !sticky {
+		return Writable, fmt.Sprintf("%s is world-writable; run chmod o-w", path)
 	}
 	return "", ""
 }
 
-// ownerOf gives the user that a file belongs to.
 func ownerOf(info fs.FileInfo) (uid int, known bool) {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
@@ -104,11 +102,11 @@ func ownerOf(info fs.FileInfo) (uid int, known bool) {
 	return int(stat.Uid), true
 }
 
-// userName names a user as the system does, by number if it knows no name.
+// userName returns the name of a user, or the ID if it has no name.
 func userName(uid int) string {
 	number := strconv.Itoa(uid)
-	if known, err := user.LookupId(number); err == nil {
-		return known.Username
+	if u, err := user.LookupId(number); err == nil {
+		return u.Username
 	}
 	return "user " + number
 }

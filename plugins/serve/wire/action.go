@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// EncodeAction writes one action with the texts that it refers to.
+// EncodeAction encodes an action and returns it with its string table.
 func EncodeAction(a plugins.Action) (strings []string, action *Action) {
 	var table tableWriter
 	table.reset()
@@ -17,8 +17,8 @@ func EncodeAction(a plugins.Action) (strings []string, action *Action) {
 	return table.strings, action
 }
 
-// DecodeAction reads what [EncodeAction] wrote. It fails when a reference
-// points nowhere.
+// DecodeAction is the inverse of [EncodeAction]. It fails if a string reference is out of
+// range.
 func DecodeAction(strings []string, a *Action) (plugins.Action, error) {
 	table := tableReader{strings: strings}
 	action := decodeAction(&table, a)
@@ -43,8 +43,8 @@ func encodeAction(t *tableWriter, a *plugins.Action) *Action {
 		SegmentName:         t.ref(a.Segment.Name),
 		Fingerprint:         t.ref(a.Fingerprint),
 		Store:               t.ref(a.Store),
-		After:               t.refList(a.After),
-		WithinNanos:         int64(a.Within),
+		DependsOn:           t.refList(a.After),
+		TimeoutNanos:        int64(a.Within),
 		Reason:              t.ref(a.Reason),
 	}
 }
@@ -68,21 +68,21 @@ func decodeAction(t *tableReader, a *Action) plugins.Action {
 		},
 		Fingerprint: t.text(a.GetFingerprint()),
 		Store:       t.text(a.GetStore()),
-		After:       t.list(a.GetAfter()),
-		Within:      time.Duration(a.GetWithinNanos()),
+		After:       t.list(a.GetDependsOn()),
+		Within:      time.Duration(a.GetTimeoutNanos()),
 		Reason:      t.text(a.GetReason()),
 	}
 }
 
-// actionSize estimates from above what an action takes with all its texts.
+// actionSize returns an upper bound on the encoded size of a, including its strings.
 func actionSize(a *plugins.Action) int {
-	size := rowSize + 13*wordSize + len(a.ID) + len(a.QueueManager) + len(a.Kind) +
+	size := rowSize + 13*refSize + len(a.ID) + len(a.QueueManager) + len(a.Kind) +
 		len(a.Command.Language) + len(a.Command.QueueManager) + len(a.Command.Text) + len(a.Object) +
 		len(a.Segment.QueueManager) + len(a.Segment.Library) + len(a.Segment.Name) +
 		len(a.Fingerprint) + len(a.Store) + len(a.Reason)
 	for _, list := range [][]string{a.Items, a.After} {
 		for _, text := range list {
-			size += len(text) + 2*wordSize
+			size += len(text) + 2*refSize
 		}
 	}
 	return size

@@ -1,10 +1,9 @@
-// Package wire is the form in which a plugin's values travel: the messages
-// generated from mqhk/plugin/v1/plugin.proto, and their translation to and
-// from the types of package plugins.
+// Package wire contains the messages generated from
+// plugins/serve/proto/mqhk/plugin/v1/plugin.proto and converts them to and from the types
+// of package plugins. It is shared by the host and package serve; plugin authors do not
+// need it.
 //
-// The translation loses nothing, but two things that mean the same come back
-// alike: an empty list as nil, and a time zone as its offset. Numbers of an
-// enum that the reader does not know become the Go type's zero value where
-// they do not fit in it, and the zero values are the careful ones: keep,
-// unknown, no strategy.
+// The conversion is lossless, except that an empty slice becomes nil and a time zone
+// becomes its offset. An enum number that does not fit the Go type becomes the zero
+// value, which is the safe one: keep, unknown or no strategy.
 package wire

@@ -10,50 +10,49 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// MaxManagers is the largest number of queue managers one plan can speak of.
-// A queue-sharing group has 32 members at most; the rest is air.
-const MaxManagers = 4096
+// maxManagers limits the number of queue managers in one plan. It is generous: a
+// queue-sharing group has at most 32 members.
+const maxManagers = 4096
 
-// errAfterLast says that a plan went on after its end.
 var errAfterLast = errors.New("a part follows the last one")
 
-// PlanDecoder joins the parts of a plan. The zero value is ready.
+// PlanDecoder assembles a plan from its parts. The zero value is ready to use.
 type PlanDecoder struct {
 	plan plugins.Plan
-	next int // index of the queue manager that the last part spoke of, plus one
+	next int // index of the next queue manager
 	done bool
 }
 
-// Add reads the next part. It fails when the part contradicts those before
-// it or refers to texts that are not there; the plan is then worthless.
+// Add decodes the next part. It fails if the part is out of order or has an invalid
+// string reference; the plan must then be discarded.
 func (d *PlanDecoder) Add(part *PlanPart) error {
 	if d.done {
 		return errAfterLast
 	}
-	if part.GetPromise() != nil {
-		promise, err := decodePromise(part.GetPromise())
+	if part.GetRetention() != nil {
+		rule, err := decodeRetentionRule(part.GetRetention())
 		if err != nil {
 			return err
 		}
-		d.plan.Decision.Promise = promise
+		d.plan.Decision.Promise = rule
 	}
-	d.plan.Again = d.plan.Again || part.GetAgain()
+	d.plan.Again = d.plan.Again || part.GetReplan()
 	table := &tableReader{strings: part.GetStrings()}
-	if err := d.manager(table, part); err != nil {
+	if err := d.addManager(table, part); err != nil {
 		return err
 	}
-	d.rows(table, part)
-	if err := d.pictures(table, part.GetPictures()); err != nil {
+	d.addPlanRows(table, part)
+	if err := d.addCharts(table, part.GetCharts()); err != nil {
 		return err
 	}
 	d.done = part.GetLast()
 	return table.err
 }
 
-// Done tells whether the last part was read.
+// Done reports whether the last part has been added.
 func (d *PlanDecoder) Done() bool { return d.done }
 
-// Plan gives the whole plan; it fails before the last part was read.
+// Plan returns the complete plan. It fails if the last part has not been added.
 func (d *PlanDecoder) Plan() (plugins.Plan, error) {
 	if !d.done {
 		return plugins.Plan{}, errors.New("the last part of the plan is missing")
@@ -61,65 +60,65 @@ func (d *PlanDecoder) Plan() (plugins.Plan, error) {
 	return d.plan, nil
 }
 
-// manager reads what belongs to one queue manager. A head begins the next
-// one; a part without a head goes on with the last.
-func (d *PlanDecoder) manager(t *tableReader, part *PlanPart) error {
+// addManager decodes the rows of one queue manager. A header starts the next queue
+// manager, and a part without one continues the current one.
+func (d *PlanDecoder) addManager(t *tableReader, part *PlanPart) error {
 	index := int64(part.GetManager())
-	if head := part.GetHead(); head != nil {
-		if index != int64(d.next) || index >= MaxManagers {
-			return fmt.Errorf("queue manager %d of the plan begins where %d should (of %d at most)", index, d.next, MaxManagers)
+	if header := part.GetHeader(); header != nil {
+		if index != int64(d.next) || index >= maxManagers {
+			return fmt.Errorf("header of queue manager %d, expected %d (limit %d)", index, d.next, maxManagers)
 		}
-		m, err := decodeHead(t, head)
+		m, err := decodeHeader(t, header)
 		if err != nil {
 			return err
 		}
 		d.plan.Decision.Managers = append(d.plan.Decision.Managers, m)
 		d.next++
 	}
-	rows := len(part.GetSegments()) + len(part.GetVerdicts()) + len(part.GetNeeds()) + len(part.GetCopies()) + len(part.GetOpen())
+	rows := len(part.GetSegments()) + len(part.GetVerdicts()) + len(part.GetRequiredRanges()) + len(part.GetCopies()) + len(part.GetInventoryFindings())
 	if rows == 0 {
 		return nil
 	}
 	if d.next == 0 || index != int64(d.next-1) {
-		return fmt.Errorf("rows of queue manager %d stand before its head or after the next one's", index)
+		return fmt.Errorf("rows of queue manager %d are out of order", index)
 	}
 	m := &d.plan.Decision.Managers[d.next-1]
 	decodeSegments(t, part.GetSegments(), &m.Inventory)
-	m.Verdicts = roomFor(m.Verdicts, len(part.GetVerdicts()))
+	m.Verdicts = grow(m.Verdicts, len(part.GetVerdicts()))
 	for _, v := range part.GetVerdicts() {
 		m.Verdicts = append(m.Verdicts, recovery.Verdict{
-			Kind: small[recovery.VerdictKind](v.GetKind()), Reason: t.text(v.GetReason()), Why: t.text(v.GetWhy()),
+			Kind: decodeEnum[recovery.VerdictKind](v.GetKind()), Reason: t.text(v.GetReason()), Why: t.text(v.GetExplanation()),
 		})
 	}
-	for _, n := range part.GetNeeds() {
+	for _, n := range part.GetRequiredRanges() {
 		m.Inventory.Needs = append(m.Inventory.Needs, recovery.Need{
-			Kind: small[recovery.NeedKind](n.GetKind()), From: recovery.Position(n.GetFrom()),
+			Kind: decodeEnum[recovery.NeedKind](n.GetKind()), From: recovery.Position(n.GetFrom()),
 			Name: t.text(n.GetName()), Entry: t.text(n.GetEntry()), Source: t.text(n.GetSource()),
-			Logged: n.GetLogged(),
+			Logged: n.GetFromErrorLog(),
 		})
 	}
 	decodeCopies(t, part.GetCopies(), &m.Inventory)
-	m.Inventory.Open = decodeFindings(t, part.GetOpen(), m.Inventory.Open)
+	m.Inventory.Open = decodeFindings(t, part.GetInventoryFindings(), m.Inventory.Open)
 	return nil
 }
 
-func decodeHead(t *tableReader, head *Head) (m recovery.ManagerDecision, err error) {
-	m.Inventory.QueueManager = t.text(head.GetQueueManager())
-	m.Inventory.Incarnation = t.text(head.GetIncarnation())
-	m.Inventory.Observed = DecodeTime(head.GetObserved())
-	m.Inventory.Ordered = head.GetOrdered()
-	m.Inventory.Remover = small[recovery.Remover](head.GetRemover())
-	m.Inventory.Weakest = small[recovery.Strategy](head.GetWeakest())
-	if m.Cut, err = whole("cut", head.GetCut()); err != nil {
+func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDecision, err error) {
+	m.Inventory.QueueManager = t.text(header.GetQueueManager())
+	m.Inventory.Incarnation = t.text(header.GetIncarnation())
+	m.Inventory.Observed = DecodeTime(header.GetObserved())
+	m.Inventory.Ordered = header.GetOrdered()
+	m.Inventory.Remover = decodeEnum[recovery.Remover](header.GetRemover())
+	m.Inventory.Weakest = decodeEnum[recovery.Strategy](header.GetWeakestStrategy())
+	if m.Cut, err = decodeInt("first_kept", header.GetFirstKept()); err != nil {
 		return m, err
 	}
 	for _, r := range []struct {
 		to   *recovery.Recovery
 		from *Recovery
 	}{
-		{&m.Outlook.Restart, head.GetRestart()},
-		{&m.Outlook.Rebuild, head.GetRebuild()},
-		{&m.Outlook.StartUpDamage, head.GetStartUpDamage()},
+		{&m.Outlook.Restart, header.GetRestart()},
+		{&m.Outlook.Rebuild, header.GetMediaRecovery()},
+		{&m.Outlook.StartUpDamage, header.GetStartUpDamage()},
 	} {
 		if *r.to, err = decodeRecovery(t, r.from); err != nil {
 			return m, err
@@ -128,39 +127,40 @@ func decodeHead(t *tableReader, head *Head) (m recovery.ManagerDecision, err err
 	return m, nil
 }
 
-func decodeRecovery(t *tableReader, r *Recovery) (read recovery.Recovery, err error) {
-	read.Ready = small[recovery.Readiness](r.GetReady())
-	read.First, read.Last = t.text(r.GetFirst()), t.text(r.GetLast())
+func decodeRecovery(t *tableReader, r *Recovery) (out recovery.Recovery, err error) {
+	out.Ready = decodeEnum[recovery.Readiness](r.GetReady())
+	out.First, out.Last = t.text(r.GetFirst()), t.text(r.GetLast())
 	for _, count := range []struct {
 		to   *int
 		from int64
 	}{
-		{&read.Needs, r.GetNeeds()}, {&read.OnSystem, r.GetOnSystem()},
-		{&read.InStore, r.GetInStore()}, {&read.Missing, r.GetMissing()},
+		{&out.Needs, r.GetRequired()}, {&out.OnSystem, r.GetOnSystem()},
+		{&out.InStore, r.GetInStore()}, {&out.Missing, r.GetMissing()},
 	} {
-		if *count.to, err = whole("count of segments", count.from); err != nil {
-			return read, err
+		if *count.to, err = decodeInt("segment count", count.from); err != nil {
+			return out, err
 		}
 	}
-	return read, nil
+	return out, nil
 }
 
-// roomFor makes room for so many more. It doubles, where append would add a
-// quarter and copy a long chain of segments many times.
-func roomFor[E any](list []E, more int) []E {
-	if cap(list)-len(list) >= more {
+// grow ensures capacity for n more elements. It doubles the capacity, because append
+// grows large slices by only a quarter and would copy a long chain of segments many
+// times.
+func grow[E any](list []E, n int) []E {
+	if cap(list)-len(list) >= n {
 		return list
 	}
-	return slices.Grow(list, max(more, len(list)))
+	return slices.Grow(list, max(n, len(list)))
 }
 
 func decodeSegments(t *tableReader, segments []*Segment, inventory *recovery.Inventory) {
-	inventory.Segments = roomFor(inventory.Segments, len(segments))
+	inventory.Segments = grow(inventory.Segments, len(segments))
 	for _, s := range segments {
 		inventory.Segments = append(inventory.Segments, recovery.Segment{
 			ID:   recovery.SegmentID{QueueManager: t.text(s.GetQueueManager()), Library: t.text(s.GetLibrary()), Name: t.text(s.GetName())},
 			From: recovery.Position(s.GetFrom()), To: recovery.Position(s.GetTo()),
-			Bytes: s.GetBytes(), State: small[recovery.State](s.GetState()),
+			Bytes: s.GetBytes(), State: decodeEnum[recovery.State](s.GetState()),
 			Opened: t.text(s.GetOpened()), Fingerprint: t.text(s.GetFingerprint()), Pin: t.text(s.GetPin()),
 			Unneeded: DecodeTime(s.GetUnneeded()),
 		})
@@ -178,19 +178,19 @@ func decodeCopies(t *tableReader, copies []*Copy, inventory *recovery.Inventory)
 	}
 }
 
-func decodeFindings(t *tableReader, findings []*Finding, read []finding.Finding) []finding.Finding {
+func decodeFindings(t *tableReader, findings []*Finding, out []finding.Finding) []finding.Finding {
 	for _, f := range findings {
-		severity := finding.Critical // a severity from a newer sender is taken for the worst
+		severity := finding.Critical // treat an unknown severity as the worst
 		if number := f.GetSeverity(); number >= 0 && number <= 255 {
 			severity = finding.Severity(number)
 		}
-		read = append(read, finding.Finding{Severity: severity, Code: finding.Code(t.text(f.GetCode())), Text: t.text(f.GetText())})
+		out = append(out, finding.Finding{Severity: severity, Code: finding.Code(t.text(f.GetCode())), Text: t.text(f.GetText())})
 	}
-	return read
+	return out
 }
 
-// rows reads what belongs to the whole plan.
-func (d *PlanDecoder) rows(t *tableReader, part *PlanPart) {
+// addPlanRows decodes the rows that belong to the plan as a whole.
+func (d *PlanDecoder) addPlanRows(t *tableReader, part *PlanPart) {
 	plan := &d.plan
 	plan.Decision.Findings = decodeFindings(t, part.GetDecisionFindings(), plan.Decision.Findings)
 	for _, o := range part.GetObjects() {
@@ -198,11 +198,11 @@ func (d *PlanDecoder) rows(t *tableReader, part *PlanPart) {
 			Kind: t.text(o.GetKind()), Name: t.text(o.GetName()), Owner: t.text(o.GetOwner()),
 			Verdict: t.text(o.GetVerdict()), Reason: t.text(o.GetReason()),
 		}
-		if len(o.GetFacts()) > 0 {
-			object.Facts = make(map[string]string, len(o.GetFacts()))
+		if len(o.GetAttributes()) > 0 {
+			object.Facts = make(map[string]string, len(o.GetAttributes()))
 		}
-		for _, fact := range o.GetFacts() {
-			object.Facts[t.text(fact.GetKey())] = t.text(fact.GetValue())
+		for _, attr := range o.GetAttributes() {
+			object.Facts[t.text(attr.GetKey())] = t.text(attr.GetValue())
 		}
 		plan.Objects = append(plan.Objects, object)
 	}

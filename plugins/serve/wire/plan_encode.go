@@ -10,54 +10,52 @@ import (
 )
 
 const (
-	// PartSize is the size in bytes that a part of a plan, of an answer or of
-	// earlier results does not exceed; a single row that is larger stands
-	// alone.
+	// PartSize is the maximum size in bytes of one part of a plan, a response or the
+	// previous results. A larger row is sent in a part of its own.
 	PartSize = 256 << 10
 
-	// rowSize is more than any row takes beside its texts and lists: eleven
-	// fields of at most eleven bytes each and a time. wordSize is more than a
-	// reference or the frame of a text takes.
-	rowSize  = 160
-	wordSize = 6
+	// rowSize is an upper bound on the size of a row without its strings and lists:
+	// eleven fields of at most eleven bytes, and a time. refSize is an upper bound on a
+	// string reference or a string's framing.
+	rowSize = 160
+	refSize = 6
 )
 
-// EncodePlan writes a plan in parts and hands each to send; it ends with the
-// first error of send.
+// EncodePlan splits plan into parts and calls send for each. It stops at the first error
+// from send.
 func EncodePlan(plan plugins.Plan, send func(*PlanPart) error) error {
 	e := &planEncoder{send: send}
-	e.begin()
-	e.part.Promise, e.part.Again = encodePromise(plan.Decision.Promise), plan.Again
+	e.startPart()
+	e.part.Retention, e.part.Replan = encodeRetentionRule(plan.Decision.Promise), plan.Again
 	for i := range plan.Decision.Managers {
-		if err := e.manager(i, &plan.Decision.Managers[i]); err != nil {
+		if err := e.addManager(i, &plan.Decision.Managers[i]); err != nil {
 			return err
 		}
 	}
-	if err := e.rows(plan); err != nil {
+	if err := e.addPlanRows(plan); err != nil {
 		return err
 	}
 	e.part.Last = true
 	return send(e.part)
 }
 
-// planEncoder fills the part at hand and sends it when it is full.
+// planEncoder fills one part at a time and sends it when it is full.
 type planEncoder struct {
 	send  func(*PlanPart) error
 	part  *PlanPart
 	table tableWriter
-	index int // of the queue manager whose rows are written
-	size  int // of part, estimated from above
+	index int // index of the current queue manager
+	size  int // upper bound on the size of part
 }
 
-func (e *planEncoder) begin() {
+func (e *planEncoder) startPart() {
 	e.part = &PlanPart{Manager: uint32(e.index)}
 	e.table.reset()
 	e.size = rowSize
 }
 
-// room makes sure that another row of that many bytes fits, beginning a new
-// part if it does not.
-func (e *planEncoder) room(bytes int) error {
+// reserve accounts for a row of the given size, starting a new part if it does not fit.
+func (e *planEncoder) reserve(bytes int) error {
 	if e.size+bytes > PartSize && e.size > rowSize {
 		if err := e.flush(); err != nil {
 			return err
@@ -72,105 +70,104 @@ func (e *planEncoder) flush() error {
 	if err := e.send(e.part); err != nil {
 		return err
 	}
-	e.begin()
+	e.startPart()
 	return nil
 }
 
-// row makes room for a row that holds these texts and extra bytes beside
-// them.
-func (e *planEncoder) row(extra int, texts ...string) error {
+// reserveRow reserves space for a row with the given strings and extra bytes.
+func (e *planEncoder) reserveRow(extra int, texts ...string) error {
 	bytes := rowSize + extra
 	for _, text := range texts {
 		if !e.table.has(text) {
-			bytes += len(text) + wordSize
+			bytes += len(text) + refSize
 		}
 	}
-	return e.room(bytes)
+	return e.reserve(bytes)
 }
 
-func (e *planEncoder) manager(index int, m *recovery.ManagerDecision) error {
+func (e *planEncoder) addManager(index int, m *recovery.ManagerDecision) error {
 	if index > 0 {
 		if err := e.flush(); err != nil {
 			return err
 		}
 	}
 	e.index, e.part.Manager = index, uint32(index)
-	if err := e.head(m); err != nil {
+	if err := e.addHeader(m); err != nil {
 		return err
 	}
-	if err := e.segments(m); err != nil {
+	if err := e.addSegments(m); err != nil {
 		return err
 	}
 	for i := range m.Inventory.Needs {
 		n := &m.Inventory.Needs[i]
-		if err := e.row(0, n.Name, n.Entry, n.Source); err != nil {
+		if err := e.reserveRow(0, n.Name, n.Entry, n.Source); err != nil {
 			return err
 		}
-		e.part.Needs = append(e.part.Needs, &Need{
-			Kind: Need_Kind(n.Kind), From: uint64(n.From),
-			Name: e.table.ref(n.Name), Entry: e.table.ref(n.Entry), Source: e.table.ref(n.Source), Logged: n.Logged,
+		e.part.RequiredRanges = append(e.part.RequiredRanges, &RequiredRange{
+			Kind: RequiredRange_Kind(n.Kind), From: uint64(n.From),
+			Name: e.table.ref(n.Name), Entry: e.table.ref(n.Entry), Source: e.table.ref(n.Source), FromErrorLog: n.Logged,
 		})
 	}
-	if err := e.copies(m.Inventory.Copies); err != nil {
+	if err := e.addCopies(m.Inventory.Copies); err != nil {
 		return err
 	}
-	return e.findings(m.Inventory.Open, func(p *PlanPart) *[]*Finding { return &p.Open })
+	return e.addFindings(m.Inventory.Open, func(p *PlanPart) *[]*Finding { return &p.InventoryFindings })
 }
 
-func (e *planEncoder) head(m *recovery.ManagerDecision) error {
+func (e *planEncoder) addHeader(m *recovery.ManagerDecision) error {
 	o := &m.Outlook
-	err := e.row(3*rowSize, // for the three recoveries
+	err := e.reserveRow(3*rowSize, // for the three recoveries
 		m.Inventory.QueueManager, m.Inventory.Incarnation,
 		o.Restart.First, o.Restart.Last, o.Rebuild.First, o.Rebuild.Last, o.StartUpDamage.First, o.StartUpDamage.Last)
 	if err != nil {
 		return err
 	}
-	e.part.Head = &Head{
-		QueueManager:  e.table.ref(m.Inventory.QueueManager),
-		Incarnation:   e.table.ref(m.Inventory.Incarnation),
-		Observed:      EncodeTime(m.Inventory.Observed),
-		Ordered:       m.Inventory.Ordered,
-		Remover:       Head_Remover(m.Inventory.Remover),
-		Weakest:       Promise_Strategy(m.Inventory.Weakest),
-		Cut:           int64(m.Cut),
-		Restart:       e.recovery(o.Restart),
-		Rebuild:       e.recovery(o.Rebuild),
-		StartUpDamage: e.recovery(o.StartUpDamage),
+	e.part.Header = &ManagerHeader{
+		QueueManager:    e.table.ref(m.Inventory.QueueManager),
+		Incarnation:     e.table.ref(m.Inventory.Incarnation),
+		Observed:        EncodeTime(m.Inventory.Observed),
+		Ordered:         m.Inventory.Ordered,
+		Remover:         ManagerHeader_Remover(m.Inventory.Remover),
+		WeakestStrategy: RetentionRule_Strategy(m.Inventory.Weakest),
+		FirstKept:       int64(m.Cut),
+		Restart:         e.encodeRecovery(o.Restart),
+		MediaRecovery:   e.encodeRecovery(o.Rebuild),
+		StartUpDamage:   e.encodeRecovery(o.StartUpDamage),
 	}
 	return nil
 }
 
-func (e *planEncoder) recovery(r recovery.Recovery) *Recovery {
+func (e *planEncoder) encodeRecovery(r recovery.Recovery) *Recovery {
 	return &Recovery{
-		Ready: Recovery_Readiness(r.Ready), Needs: int64(r.Needs), OnSystem: int64(r.OnSystem),
+		Ready: Recovery_Readiness(r.Ready), Required: int64(r.Needs), OnSystem: int64(r.OnSystem),
 		InStore: int64(r.InStore), Missing: int64(r.Missing), First: e.table.ref(r.First), Last: e.table.ref(r.Last),
 	}
 }
 
-// segments writes segments and verdicts side by side, so that a reader can
-// show them as they come.
-func (e *planEncoder) segments(m *recovery.ManagerDecision) error {
+// addSegments interleaves segments and verdicts, so that a reader can display them as
+// they arrive.
+func (e *planEncoder) addSegments(m *recovery.ManagerDecision) error {
 	for i := range max(len(m.Inventory.Segments), len(m.Verdicts)) {
 		if i < len(m.Inventory.Segments) {
-			if err := e.segment(&m.Inventory.Segments[i]); err != nil {
+			if err := e.addSegment(&m.Inventory.Segments[i]); err != nil {
 				return err
 			}
 		}
 		if i < len(m.Verdicts) {
 			v := &m.Verdicts[i]
-			if err := e.row(0, v.Reason, v.Why); err != nil {
+			if err := e.reserveRow(0, v.Reason, v.Why); err != nil {
 				return err
 			}
 			e.part.Verdicts = append(e.part.Verdicts, &Verdict{
-				Kind: Verdict_Kind(v.Kind), Reason: e.table.ref(v.Reason), Why: e.table.ref(v.Why),
+				Kind: Verdict_Kind(v.Kind), Reason: e.table.ref(v.Reason), Explanation: e.table.ref(v.Why),
 			})
 		}
 	}
 	return nil
 }
 
-func (e *planEncoder) segment(s *recovery.Segment) error {
-	if err := e.row(0, s.ID.QueueManager, s.ID.Library, s.ID.Name, s.Opened, s.Fingerprint, s.Pin); err != nil {
+func (e *planEncoder) addSegment(s *recovery.Segment) error {
+	if err := e.reserveRow(0, s.ID.QueueManager, s.ID.Library, s.ID.Name, s.Opened, s.Fingerprint, s.Pin); err != nil {
 		return err
 	}
 	e.part.Segments = append(e.part.Segments, &Segment{
@@ -182,10 +179,10 @@ func (e *planEncoder) segment(s *recovery.Segment) error {
 	return nil
 }
 
-func (e *planEncoder) copies(copies []recovery.Copy) error {
+func (e *planEncoder) addCopies(copies []recovery.Copy) error {
 	for i := range copies {
 		c := &copies[i]
-		err := e.row(0, c.Segment.QueueManager, c.Segment.Library, c.Segment.Name, c.Store, c.Opened, c.Closed, c.From, c.To, c.SHA256, c.Incarnation)
+		err := e.reserveRow(0, c.Segment.QueueManager, c.Segment.Library, c.Segment.Name, c.Store, c.Opened, c.Closed, c.From, c.To, c.SHA256, c.Incarnation)
 		if err != nil {
 			return err
 		}
@@ -199,9 +196,9 @@ func (e *planEncoder) copies(copies []recovery.Copy) error {
 	return nil
 }
 
-func (e *planEncoder) findings(findings []finding.Finding, list func(*PlanPart) *[]*Finding) error {
+func (e *planEncoder) addFindings(findings []finding.Finding, list func(*PlanPart) *[]*Finding) error {
 	for _, f := range findings {
-		if err := e.row(0, string(f.Code), f.Text); err != nil {
+		if err := e.reserveRow(0, string(f.Code), f.Text); err != nil {
 			return err
 		}
 		rows := list(e.part)
@@ -212,28 +209,28 @@ func (e *planEncoder) findings(findings []finding.Finding, list func(*PlanPart) 
 	return nil
 }
 
-// rows writes what belongs to the whole plan.
-func (e *planEncoder) rows(plan plugins.Plan) error {
-	if err := e.findings(plan.Decision.Findings, func(p *PlanPart) *[]*Finding { return &p.DecisionFindings }); err != nil {
+// addPlanRows adds the rows that belong to the plan as a whole.
+func (e *planEncoder) addPlanRows(plan plugins.Plan) error {
+	if err := e.addFindings(plan.Decision.Findings, func(p *PlanPart) *[]*Finding { return &p.DecisionFindings }); err != nil {
 		return err
 	}
 	for i := range plan.Objects {
-		if err := e.object(&plan.Objects[i]); err != nil {
+		if err := e.addObject(&plan.Objects[i]); err != nil {
 			return err
 		}
 	}
 	for i := range plan.Actions {
 		a := &plan.Actions[i]
-		if err := e.room(actionSize(a)); err != nil {
+		if err := e.reserve(actionSize(a)); err != nil {
 			return err
 		}
 		e.part.Actions = append(e.part.Actions, encodeAction(&e.table, a))
 	}
-	if err := e.findings(plan.Findings, func(p *PlanPart) *[]*Finding { return &p.Findings }); err != nil {
+	if err := e.addFindings(plan.Findings, func(p *PlanPart) *[]*Finding { return &p.Findings }); err != nil {
 		return err
 	}
 	for i := range plan.Pictures {
-		if err := e.picture(&plan.Pictures[i]); err != nil {
+		if err := e.addChart(&plan.Pictures[i]); err != nil {
 			return err
 		}
 	}
@@ -241,13 +238,13 @@ func (e *planEncoder) rows(plan plugins.Plan) error {
 	return nil
 }
 
-func (e *planEncoder) object(o *plugins.Object) error {
+func (e *planEncoder) addObject(o *plugins.Object) error {
 	texts := []string{o.Kind, o.Name, o.Owner, o.Verdict, o.Reason}
 	keys := slices.Sorted(maps.Keys(o.Facts))
 	for _, key := range keys {
 		texts = append(texts, key, o.Facts[key])
 	}
-	if err := e.row(3*wordSize*len(keys), texts...); err != nil {
+	if err := e.reserveRow(3*refSize*len(keys), texts...); err != nil {
 		return err
 	}
 	object := &Object{
@@ -255,7 +252,7 @@ func (e *planEncoder) object(o *plugins.Object) error {
 		Verdict: e.table.ref(o.Verdict), Reason: e.table.ref(o.Reason),
 	}
 	for _, key := range keys {
-		object.Facts = append(object.Facts, &Fact{Key: e.table.ref(key), Value: e.table.ref(o.Facts[key])})
+		object.Attributes = append(object.Attributes, &ObjectAttribute{Key: e.table.ref(key), Value: e.table.ref(o.Facts[key])})
 	}
 	e.part.Objects = append(e.part.Objects, object)
 	return nil

@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// inventory makes a plan over a chain of receivers as a large journal has it.
-func inventory(segments int) plugins.Plan {
+// journalPlan returns a plan for a chain of journal receivers.
+func journalPlan(segments int) plugins.Plan {
 	m := recovery.ManagerDecision{Inventory: recovery.Inventory{QueueManager: "ORDERS"}}
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	for i := range segments {
@@ -31,22 +31,22 @@ func inventory(segments int) plugins.Plan {
 	return plugins.Plan{Decision: recovery.Decision{Managers: []recovery.ManagerDecision{m}}}
 }
 
-func TestDecoderRefuses(t *testing.T) {
-	head := &Head{}
+func TestDecoderRejectsInvalidParts(t *testing.T) {
+	header := &ManagerHeader{}
 	rows := []*Segment{{}}
 	tests := []struct {
 		name  string
 		parts []*PlanPart
 	}{
-		{"nothing", nil},
-		{"no end", []*PlanPart{{Head: head}}},
-		{"rows without a head", []*PlanPart{{Segments: rows, Last: true}}},
-		{"the second queue manager first", []*PlanPart{{Manager: 1, Head: head, Last: true}}},
-		{"one queue manager twice", []*PlanPart{{Head: head}, {Head: head, Last: true}}},
-		{"back to an earlier one", []*PlanPart{{Head: head}, {Manager: 1, Head: head}, {Segments: rows, Last: true}}},
-		{"ahead of a head", []*PlanPart{{Head: head}, {Manager: 1, Segments: rows, Last: true}}},
-		{"a text that is not there", []*PlanPart{{Strings: []string{"a"}, Findings: []*Finding{{Code: 2}}, Last: true}}},
-		{"more after the end", []*PlanPart{{Last: true}, {Last: true}}},
+		{"no parts", nil},
+		{"no last part", []*PlanPart{{Header: header}}},
+		{"rows without a header", []*PlanPart{{Segments: rows, Last: true}}},
+		{"the second queue manager first", []*PlanPart{{Manager: 1, Header: header, Last: true}}},
+		{"one queue manager twice", []*PlanPart{{Header: header}, {Header: header, Last: true}}},
+		{"rows of an earlier queue manager", []*PlanPart{{Header: header}, {Manager: 1, Header: header}, {Segments: rows, Last: true}}},
+		{"rows before their header", []*PlanPart{{Header: header}, {Manager: 1, Segments: rows, Last: true}}},
+		{"string reference out of range", []*PlanPart{{Strings: []string{"a"}, Findings: []*Finding{{Code: 2}}, Last: true}}},
+		{"part after the last", []*PlanPart{{Last: true}, {Last: true}}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -57,9 +57,9 @@ func TestDecoderRefuses(t *testing.T) {
 	}
 }
 
-func TestUnknownNumbersReadAsTheCarefulValue(t *testing.T) {
+func TestUnknownEnumsDecodeToSafeValues(t *testing.T) {
 	plan, err := decodeParts([]*PlanPart{{
-		Head: &Head{}, Segments: []*Segment{{State: 300}}, Verdicts: []*Verdict{{Kind: 1000}, {Kind: -1}},
+		Header: &ManagerHeader{}, Segments: []*Segment{{State: 300}}, Verdicts: []*Verdict{{Kind: 1000}, {Kind: -1}},
 		Findings: []*Finding{{Severity: 256}}, Last: true,
 	}})
 	if err != nil {
@@ -74,10 +74,10 @@ func TestUnknownNumbersReadAsTheCarefulValue(t *testing.T) {
 	}
 }
 
-func TestEncodeStopsWithSend(t *testing.T) {
+func TestEncodePlanStopsOnSendError(t *testing.T) {
 	stop := errors.New("stream is gone")
 	calls := 0
-	err := EncodePlan(inventory(20000), func(*PlanPart) error {
+	err := EncodePlan(journalPlan(20000), func(*PlanPart) error {
 		calls++
 		if calls == 2 {
 			return stop
@@ -90,7 +90,7 @@ func TestEncodeStopsWithSend(t *testing.T) {
 }
 
 func FuzzPlanDecoder(f *testing.F) {
-	for _, plan := range []plugins.Plan{{}, inventory(3), {Actions: []plugins.Action{{ID: "1", Items: []string{"a"}}}}} {
+	for _, plan := range []plugins.Plan{{}, journalPlan(3), {Actions: []plugins.Action{{ID: "1", Items: []string{"a"}}}}} {
 		for _, part := range encodeParts(f, plan) {
 			bytes, err := proto.Marshal(part)
 			if err != nil {
@@ -111,8 +111,8 @@ func FuzzPlanDecoder(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := decodeParts(encodeParts(t, plan)); err != nil || len(again.Actions) != len(plan.Actions) {
-			t.Fatalf("what was read can't be written: %v", err)
+		if decoded, err := decodeParts(encodeParts(t, plan)); err != nil || len(decoded.Actions) != len(plan.Actions) {
+			t.Fatalf("decoded plan does not round-trip: %v", err)
 		}
 	})
 }
@@ -136,7 +136,7 @@ func FuzzDescription(f *testing.F) {
 }
 
 func BenchmarkPlan(b *testing.B) {
-	plan := inventory(100_000)
+	plan := journalPlan(100_000)
 	for b.Loop() {
 		bytes := 0
 		var decoder PlanDecoder
@@ -146,11 +146,11 @@ func BenchmarkPlan(b *testing.B) {
 				return err
 			}
 			bytes += len(data)
-			var read PlanPart
-			if err := proto.Unmarshal(data, &read); err != nil {
+			var out PlanPart
+			if err := proto.Unmarshal(data, &out); err != nil {
 				return err
 			}
-			return decoder.Add(&read)
+			return decoder.Add(&out)
 		})
 		if err != nil {
 			b.Fatal(err)

@@ -10,9 +10,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// EncodeRequest writes a request without its earlier results, which travel
-// beside it ([EncodeResults]): there may be many. It fails when a setting has
-// a type that no kind of setting has.
+// EncodeRequest encodes a request without its previous results, which can be large and
+// are sent separately ([EncodeResults]). It fails if a setting has an unsupported type.
 func EncodeRequest(r plugins.Request) (*Request, error) {
 	config, err := encodeSettings(r.Config)
 	if err != nil {
@@ -27,24 +26,24 @@ func EncodeRequest(r plugins.Request) (*Request, error) {
 			Members: r.Target.Members, Library: r.Target.Library, Zone: r.Target.Zone,
 			Backup: r.Target.Backup,
 		},
-		Config:  config,
-		Promise: encodePromise(r.Promise),
-		Store:   r.Store,
+		Config:    config,
+		Retention: encodeRetentionRule(r.Promise),
+		Store:     r.Store,
 	}, nil
 }
 
-// DecodeRequest reads what [EncodeRequest] wrote. The configuration is
-// checked against the plugin's schema.
+// DecodeRequest is the inverse of [EncodeRequest]. It validates the configuration against
+// s.
 func DecodeRequest(s schema.Schema, r *Request) (plugins.Request, error) {
 	config, err := decodeSettings(s, r.GetConfig())
 	if err != nil {
 		return plugins.Request{}, err
 	}
-	promise, err := decodePromise(r.GetPromise())
+	rule, err := decodeRetentionRule(r.GetRetention())
 	if err != nil {
 		return plugins.Request{}, err
 	}
-	round, err := whole("round", r.GetRound())
+	round, err := decodeInt("round", r.GetRound())
 	if err != nil {
 		return plugins.Request{}, err
 	}
@@ -59,18 +58,18 @@ func DecodeRequest(s schema.Schema, r *Request) (plugins.Request, error) {
 			Backup: t.GetBackup(),
 		},
 		Config:  config,
-		Promise: promise,
+		Promise: rule,
 		Store:   r.GetStore(),
 	}, nil
 }
 
-func encodePromise(p recovery.Promise) *Promise {
-	return &Promise{
-		Strategy:    Promise_Strategy(p.Strategy),
+func encodeRetentionRule(p recovery.Promise) *RetentionRule {
+	return &RetentionRule{
+		Strategy:    RetentionRule_Strategy(p.Strategy),
 		Margin:      int64(p.Margin),
 		KeepNewest:  int64(p.KeepNewest),
 		MinAgeNanos: int64(p.MinAge),
-		Unsaved:     Promise_Unsaved(p.Unsaved),
+		Unsaved:     RetentionRule_Unsaved(p.Unsaved),
 		MaxDeletes:  int64(p.MaxDeletes),
 		MaxPercent:  int64(p.MaxPercent),
 
@@ -78,49 +77,49 @@ func encodePromise(p recovery.Promise) *Promise {
 	}
 }
 
-func decodePromise(p *Promise) (read recovery.Promise, err error) {
-	read.Strategy = small[recovery.Strategy](p.GetStrategy())
-	read.MinAge = time.Duration(p.GetMinAgeNanos())
-	read.Unsaved = small[recovery.Unsaved](p.GetUnsaved())
-	read.TrustErrorLog = p.GetTrustErrorLog()
+func decodeRetentionRule(p *RetentionRule) (out recovery.Promise, err error) {
+	out.Strategy = decodeEnum[recovery.Strategy](p.GetStrategy())
+	out.MinAge = time.Duration(p.GetMinAgeNanos())
+	out.Unsaved = decodeEnum[recovery.Unsaved](p.GetUnsaved())
+	out.TrustErrorLog = p.GetTrustErrorLog()
 	for _, count := range []struct {
 		to   *int
 		name string
 		from int64
 	}{
-		{&read.Margin, "margin", p.GetMargin()},
-		{&read.KeepNewest, "keep_newest", p.GetKeepNewest()},
-		{&read.MaxDeletes, "max_deletes", p.GetMaxDeletes()},
-		{&read.MaxPercent, "max_percent", p.GetMaxPercent()},
+		{&out.Margin, "margin", p.GetMargin()},
+		{&out.KeepNewest, "keep_newest", p.GetKeepNewest()},
+		{&out.MaxDeletes, "max_deletes", p.GetMaxDeletes()},
+		{&out.MaxPercent, "max_percent", p.GetMaxPercent()},
 	} {
-		if *count.to, err = whole(count.name, count.from); err != nil {
+		if *count.to, err = decodeInt(count.name, count.from); err != nil {
 			return recovery.Promise{}, err
 		}
 	}
-	return read, nil
+	return out, nil
 }
 
-// EncodeResult writes what became of one action.
+// EncodeResult encodes the result of an action.
 func EncodeResult(r plugins.Result) *Result {
-	return &Result{Action: r.Action, State: string(r.State), AfterNanos: int64(r.After), Evidence: r.Evidence}
+	return &Result{Action: r.Action, State: string(r.State), PollAfterNanos: int64(r.After), Evidence: r.Evidence}
 }
 
-// DecodeResult reads what [EncodeResult] wrote.
+// DecodeResult is the inverse of [EncodeResult].
 func DecodeResult(r *Result) plugins.Result {
 	return plugins.Result{
 		Action: r.GetAction(), State: plugins.State(r.GetState()),
-		After: time.Duration(r.GetAfterNanos()), Evidence: r.GetEvidence(),
+		After: time.Duration(r.GetPollAfterNanos()), Evidence: r.GetEvidence(),
 	}
 }
 
-// EncodeResults writes results in messages of about [PartSize] bytes.
-func EncodeResults(results []plugins.Result) []*Earlier {
-	var parts []*Earlier
+// EncodeResults splits results into messages of about [PartSize] bytes.
+func EncodeResults(results []plugins.Result) []*PreviousResults {
+	var parts []*PreviousResults
 	size := PartSize
 	for _, r := range results {
 		row := rowSize + len(r.Action) + len(r.State) + len(r.Evidence)
 		if size+row > PartSize {
-			parts = append(parts, &Earlier{})
+			parts = append(parts, &PreviousResults{})
 			size = 0
 		}
 		last := parts[len(parts)-1]
@@ -130,20 +129,20 @@ func EncodeResults(results []plugins.Result) []*Earlier {
 	return parts
 }
 
-// EncodeComplaints writes a checker's complaints.
-func EncodeComplaints(complaints []plugins.Complaint) *CheckReply {
+// EncodeDiagnostics encodes the result of Check.
+func EncodeDiagnostics(diagnostics []plugins.Complaint) *CheckReply {
 	reply := &CheckReply{}
-	for _, c := range complaints {
-		reply.Complaints = append(reply.Complaints, &Complaint{Path: c.Path, Text: c.Text})
+	for _, c := range diagnostics {
+		reply.Diagnostics = append(reply.Diagnostics, &Diagnostic{Path: c.Path, Text: c.Text})
 	}
 	return reply
 }
 
-// DecodeComplaints reads what [EncodeComplaints] wrote.
-func DecodeComplaints(reply *CheckReply) []plugins.Complaint {
-	var complaints []plugins.Complaint
-	for _, c := range reply.GetComplaints() {
-		complaints = append(complaints, plugins.Complaint{Path: c.GetPath(), Text: c.GetText()})
+// DecodeDiagnostics is the inverse of [EncodeDiagnostics].
+func DecodeDiagnostics(reply *CheckReply) []plugins.Complaint {
+	var diagnostics []plugins.Complaint
+	for _, c := range reply.GetDiagnostics() {
+		diagnostics = append(diagnostics, plugins.Complaint{Path: c.GetPath(), Text: c.GetText()})
 	}
-	return complaints
+	return diagnostics
 }

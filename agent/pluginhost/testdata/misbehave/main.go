@@ -1,6 +1,11 @@
-// Command misbehave is a plugin that does what no plugin should. Its first
-// argument says what; its second is how long what it leaves behind sleeps,
-// by which a test finds it, and its third is its own path.
+// Command misbehave is a faulty plugin for testing the host.
+//
+// Usage:
+//
+//	misbehave BEHAVIOUR SLEEP SELF
+//
+// SLEEP is the argument of the sleep processes it leaves behind, by which tests find
+// them. SELF is the path of this program.
 package main
 
 import (
@@ -23,17 +28,16 @@ func main() {
 	behaviour := os.Args[1]
 	beforeHandshake(behaviour)
 	if strings.HasPrefix(behaviour, "wire: ") {
-		serveWire(behaviour)
+		serveRaw(behaviour)
 		return
 	}
 	serve.Plugin(misbehaving(behaviour))
 	if behaviour == "hang in stop" {
 		signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
-		forever()
+		blockForever()
 	}
 }
 
-// beforeHandshake does what is done before anybody spoke.
 func beforeHandshake(behaviour string) {
 	switch behaviour {
 	case "exit before the handshake":
@@ -42,18 +46,18 @@ func beforeHandshake(behaviour string) {
 	case "panic before the handshake":
 		panic("no licence")
 	case "hang in start":
-		forever()
-	case "print before the handshake": // case 72
+		blockForever()
+	case "print before the handshake":
 		fmt.Println("loading… \x1b[31m")
 	case "print without a line end":
 		for {
 			_, _ = os.Stdout.Write(bytes.Repeat([]byte("x"), 1<<16))
 		}
 	case "stop itself at the start":
-		stopItself()
+		suspend()
 	case "leave a child and hang in start":
-		escape("setsid")
-		forever()
+		leaveSleeper("setsid")
+		blockForever()
 	case "ignore SIGTERM":
 		signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	case "garbage on stderr":
@@ -61,7 +65,7 @@ func beforeHandshake(behaviour string) {
 		fmt.Fprintln(os.Stderr, `{"@level":null,"@message":[],"@timestamp":{}}`)
 		_, _ = os.Stderr.Write([]byte{0xff, 0, '\x1b', ']', '\n'})
 	case "eat as a child":
-		eat()
+		allocateMemory()
 	}
 }
 
@@ -76,7 +80,7 @@ func (m misbehaving) Describe() plugins.Description {
 	}
 	switch m {
 	case "hang in describe":
-		forever()
+		blockForever()
 	case "panic in describe":
 		panic("who am I")
 	case "claim another's name":
@@ -87,7 +91,7 @@ func (m misbehaving) Describe() plugins.Description {
 
 func (m misbehaving) Check(context.Context, plugins.Request) []plugins.Complaint {
 	if m == "hang in check" {
-		forever()
+		blockForever()
 	}
 	return nil
 }
@@ -98,17 +102,17 @@ func (m misbehaving) Plan(ctx context.Context, _ plugins.Request, host plugins.H
 		panic("out of receivers")
 	case "panic in a goroutine":
 		go func() { panic("out of receivers") }()
-		forever()
+		blockForever()
 	case "exit":
 		fmt.Fprintln(os.Stderr, "giving up")
 		os.Exit(7)
 	case "be killed":
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-		forever()
+		blockForever()
 	case "hang in plan":
-		forever()
+		blockForever()
 	case "stop itself":
-		stopItself()
+		suspend()
 	case "megabytes on stderr":
 		for range 4 {
 			_, _ = os.Stderr.Write(bytes.Repeat([]byte("noise\n"), 1<<20/6))
@@ -116,26 +120,26 @@ func (m misbehaving) Plan(ctx context.Context, _ plugins.Request, host plugins.H
 		_, _ = os.Stderr.Write(bytes.Repeat([]byte("x"), 4<<20)) // one line
 		fmt.Fprintln(os.Stderr, "\nthe last word")
 	case "a child", "setsid", "setsid, clean", "setsid, clean, closed", "own group, clean":
-		escape(string(m))
+		leaveSleeper(string(m))
 	case "leave a child and exit":
-		escape("setsid, clean, closed")
+		leaveSleeper("setsid, clean, closed")
 		os.Exit(7)
 	case "eat memory":
-		eat()
+		allocateMemory()
 	case "eat memory in a child":
 		_ = exec.Command("setsid", os.Args[3], "eat as a child").Start()
-		forever()
+		blockForever()
 	case "a million questions":
 		for i := range 1_000_000 {
-			if _, err := host.Ask(ctx, question(fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i))); err != nil {
+			if _, err := host.Ask(ctx, newQuery(fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i))); err != nil {
 				return plugins.Plan{}, err
 			}
 		}
 	case "a change as a question":
-		_, err := host.Ask(ctx, question("ALTER QLOCAL(A) PUT(DISABLED)"))
+		_, err := host.Ask(ctx, newQuery("ALTER QLOCAL(A) PUT(DISABLED)"))
 		return plugins.Plan{}, err
 	case "two commands as a question":
-		_, err := host.Ask(ctx, question("DISPLAY QLOCAL(A)\nDELETE QLOCAL(A)"))
+		_, err := host.Ask(ctx, newQuery("DISPLAY QLOCAL(A)\nDELETE QLOCAL(A)"))
 		return plugins.Plan{}, err
 	}
 	return plugins.Plan{}, nil
@@ -143,24 +147,24 @@ func (m misbehaving) Plan(ctx context.Context, _ plugins.Request, host plugins.H
 
 func (m misbehaving) Confirm(context.Context, plugins.Action, plugins.Host) (plugins.Result, error) {
 	if m == "hang in confirm" {
-		forever()
+		blockForever()
 	}
 	return plugins.Result{State: plugins.Done}, nil
 }
 
-func (m misbehaving) Perform(ctx context.Context, action plugins.Action, hands plugins.Hands) (plugins.Result, error) {
+func (m misbehaving) Perform(ctx context.Context, action plugins.Action, executor plugins.Hands) (plugins.Result, error) {
 	switch m {
 	case "hang in perform":
-		forever()
+		blockForever()
 	case "perform another command":
 		command := action.Command
 		command.Text = "DELETE QLOCAL(PAYROLL)"
-		_, err := hands.Do(ctx, command)
+		_, err := executor.Do(ctx, command)
 		return plugins.Result{State: plugins.Done}, err
 	case "perform on another queue manager":
 		command := action.Command
 		command.QueueManager = "PAYROLL"
-		_, err := hands.Do(ctx, command)
+		_, err := executor.Do(ctx, command)
 		return plugins.Result{State: plugins.Done}, err
 	case "a result of another action":
 		return plugins.Result{Action: "8", State: plugins.Done}, nil
@@ -168,13 +172,12 @@ func (m misbehaving) Perform(ctx context.Context, action plugins.Action, hands p
 	return plugins.Result{State: plugins.Done}, nil
 }
 
-func question(text string) mq.Question {
+func newQuery(text string) mq.Question {
 	return mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: text}
 }
 
-// escape leaves a child behind that sleeps, and returns when it has begun.
-// The shell that starts it ends at once, so it has no parent any more.
-func escape(how string) {
+// leaveSleeper starts an orphaned sleep process, detached as mode describes.
+func leaveSleeper(mode string) {
 	sleep := "sleep " + os.Args[2]
 	script := map[string]string{
 		"a child":               sleep + " &",
@@ -182,30 +185,30 @@ func escape(how string) {
 		"setsid, clean":         "setsid env -i " + sleep + " &",
 		"setsid, clean, closed": "exec 3>&- 4>&-; setsid env -i " + sleep + " </dev/null >/dev/null 2>&1 &",
 		"own group, clean":      "set -m; env -i " + sleep + " </dev/null >/dev/null 2>&1 &",
-	}[how]
+	}[mode]
 	shell := exec.Command("/bin/sh", "-c", script)
 	shell.Stdout, shell.Stderr = os.Stdout, os.Stderr
 	if err := shell.Run(); err != nil {
 		fmt.Fprintln(os.Stderr, "leaving a child:", err)
 	}
-	time.Sleep(50 * time.Millisecond) // it takes its session itself
+	time.Sleep(50 * time.Millisecond) // give setsid time to run
 }
 
-// eat takes 1 GiB of memory, slowly enough to be seen.
-func eat() {
-	var eaten [][]byte
+// allocateMemory allocates 1 GiB, slowly enough for the host to notice.
+func allocateMemory() {
+	var blocks [][]byte
 	for range 128 {
-		eaten = append(eaten, bytes.Repeat([]byte{1}, 8<<20))
+		blocks = append(blocks, bytes.Repeat([]byte{1}, 8<<20))
 		time.Sleep(20 * time.Millisecond)
 	}
-	forever()
-	_ = eaten
+	blockForever()
+	_ = blocks
 }
 
-// stopItself is stopped; the signal may take a moment.
-func stopItself() {
+// suspend stops the process. The signal may take a moment to arrive.
+func suspend() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
-	forever()
+	blockForever()
 }
 
-func forever() { <-make(chan struct{}) }
+func blockForever() { <-make(chan struct{}) }

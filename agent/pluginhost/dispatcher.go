@@ -1,0 +1,177 @@
+package pluginhost
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/serve/wire"
+)
+
+// CommandFunc sends the command of the action that a plugin is performing.
+type Do /*rename:Do:CommandFunc*/ func(context.Context, plugins.Command) (mq.Answer, error)
+
+// querierGracePeriod is how long a finished call waits for queriers that ignore their
+// context.
+const querierGracePeriod = time.Second
+
+// maxPendingQueries limits the running and queued queries of one call.
+const maxPendingQueries = 1024
+
+// dispatcher serves the queries of one call concurrently. Queries beyond the concurrency
+// limit are queued and can be cancelled. When the queue is full, the host stops reading
+// the plugin's stream.
+type dispatcher struct {
+	plugin       string
+	call         string
+	languages    []mq.Language
+	queries      int // count so far; used only by the stream's reader
+	maxQueries   int
+	querier      mq.Asker
+	command      plugins.Command // the only command that the plugin may send
+	do           Do              // nil if the plugin may send no command
+	send         func(*wire.FromHost) error
+	runningSlots chan struct{} // semaphore for running queries
+	pendingSlots chan struct{} // semaphore for running and queued queries
+
+	workers sync.WaitGroup
+	mu      sync.Mutex
+	cancels map[uint64]context.CancelFunc
+}
+
+// query starts serving a query. Errors of the query itself are sent to the plugin. The
+// returned error is a protocol violation or the context's error.
+func (d *dispatcher) query(ctx context.Context, q *wire.Query) error {
+	query := wire.DecodeQuery(q)
+	return d.dispatch(ctx, q.GetId(), func(ctx context.Context) (mq.Answer, error) {
+		if reason := d.refusalReason(query); reason != "" {
+			return mq.Answer{}, d.refuse(query, reason)
+		}
+		if d.querier == nil {
+			return mq.Answer{}, &mq.NotAnswered{Question: query}
+		}
+		return d.querier.Ask(ctx, query)
+	})
+}
+
+// refuse returns the refusal error and reports it to the querier.
+func (d *dispatcher) refuse(query mq.Question, reason string) error {
+	refused := &mq.Refused{Question: query, Why: reason}
+	if observer, ok := d.querier.(RefusalObserver); ok {
+		observer.Refused(refused)
+	}
+	return refused
+}
+
+// RefusalObserver is implemented by a querier that wants to know about queries and
+// commands that the host refuses before they reach it. A plugin that sends them is faulty
+// or malicious.
+type RefusalObserver interface{ Refused(*mq.Refused) }
+
+// refusalReason returns why a query must be refused, or "". The querier classifies the
+// text again, as it does for every caller.
+func (d *dispatcher) refusalReason(query mq.Question) string {
+	if !slices.Contains(d.languages, query.Language) {
+		return fmt.Sprintf("plugin %s does not declare the query language %s", d.plugin, sanitize(string(query.Language), 20))
+	}
+	class, _, err := classify.Classify(query.Language, query.Text)
+	switch {
+	case err != nil:
+		return err.Error()
+	case class != classify.Display:
+		return fmt.Sprintf("a %s command is not allowed as a query", class)
+	default:
+		return ""
+	}
+}
+
+// execute starts sending a command, provided that it is the action's command.
+func (d *dispatcher) execute(ctx context.Context, m *wire.Execute) error {
+	command := wire.DecodeCommand(m.GetCommand())
+	return d.dispatch(ctx, m.GetId(), func(ctx context.Context) (mq.Answer, error) {
+		if d.do == nil || command == (plugins.Command{}) || command != d.command {
+			query := mq.Question{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
+			return mq.Answer{}, d.refuse(query, "not the command of the action being performed")
+		}
+		return d.do(ctx, command)
+	})
+}
+
+func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Answer, error)) error {
+	select {
+	case d.pendingSlots <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if d.queries++; d.queries > d.maxQueries {
+		<-d.pendingSlots
+		return &LimitError{Plugin: d.plugin, Call: d.call, What: "queries", Limit: int64(d.maxQueries), Got: int64(d.queries)}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	if !d.register(id, cancel) {
+		cancel()
+		<-d.pendingSlots
+		return fmt.Errorf("query ID %d is already in use", id)
+	}
+	d.workers.Go(func() {
+		defer func() { <-d.pendingSlots }()
+		got, err := d.withSlot(ctx, respond)
+		cancelled := ctx.Err() != nil
+		d.cancel(id)
+		if cancelled {
+			return // the plugin is no longer waiting
+		}
+		for _, part := range wire.EncodeResponse(id, got, err) {
+			if d.send(part) != nil {
+				return // the stream's reader reports the error
+			}
+		}
+	})
+	return nil
+}
+
+// withSlot calls respond when a slot is free, unless ctx ends first.
+func (d *dispatcher) withSlot(ctx context.Context, respond func(context.Context) (mq.Answer, error)) (mq.Answer, error) {
+	select {
+	case d.runningSlots <- struct{}{}:
+		defer func() { <-d.runningSlots }()
+		return respond(ctx)
+	case <-ctx.Done():
+		return mq.Answer{}, ctx.Err()
+	}
+}
+
+func (d *dispatcher) register(id uint64, cancel context.CancelFunc) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if _, exists := d.cancels[id]; exists {
+		return false
+	}
+	d.cancels[id] = cancel
+	return true
+}
+
+// cancel cancels a pending query.
+func (d *dispatcher) cancel(id uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if cancel, ok := d.cancels[id]; ok {
+		cancel()
+		delete(d.cancels, id)
+	}
+}
+
+// close waits for running queries. The call's context must already be done.
+func (d *dispatcher) close() {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		d.workers.Wait()
+	}()
+	waitFor(querierGracePeriod, done)
+}

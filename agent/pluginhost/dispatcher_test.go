@@ -1,0 +1,55 @@
+package pluginhost
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/serve/wire"
+)
+
+// refusalRecorder is a querier that records refusals.
+type refusalRecorder struct{ refused []*mq.Refused }
+
+func (*refusalRecorder) Ask(context.Context, mq.Question) (mq.Answer, error) {
+	return mq.Answer{}, errors.New("unexpected query")
+}
+
+func (a *refusalRecorder) Refused(r *mq.Refused) { a.refused = append(a.refused, r) }
+
+// A command is sent only during Perform and only if it equals the action's command. The
+// querier is notified of any other.
+func TestDispatcherRefusesOtherCommands(t *testing.T) {
+	planned := plugins.Command{Language: mq.CL, QueueManager: "Q", Text: "CHGJRN JRN(A/B)"}
+	for name, test := range map[string]struct {
+		performs bool
+		command  plugins.Command
+		sent     int
+	}{
+		"in a plan":             {false, planned, 0},
+		"the action's command":  {true, planned, 1},
+		"different spelling":    {true, plugins.Command{Language: mq.CL, QueueManager: "Q", Text: "chgjrn jrn(a/b)"}, 0},
+		"another queue manager": {true, plugins.Command{Language: mq.CL, QueueManager: "R", Text: planned.Text}, 0},
+		"empty command":         {true, plugins.Command{}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sent, querier := 0, &refusalRecorder{}
+			d := &dispatcher{
+				plugin: "x", maxQueries: 9, querier: querier, runningSlots: make(chan struct{}, 1), pendingSlots: make(chan struct{}, 1), cancels: map[uint64]context.CancelFunc{},
+				send: func(*wire.FromHost) error { return nil },
+			}
+			if test.performs {
+				d.command = planned
+				d.do = func(context.Context, plugins.Command) (mq.Answer, error) { sent++; return mq.Answer{}, nil }
+			}
+			c := test.command
+			err := d.execute(t.Context(), &wire.Execute{Id: 1, Command: &wire.Command{Language: string(c.Language), QueueManager: c.QueueManager, Text: c.Text}})
+			d.close()
+			if err != nil || sent != test.sent || len(querier.refused) != 1-test.sent {
+				t.Errorf("%v: sent %d times, refused %v", err, sent, querier.refused)
+			}
+		})
+	}
+}

@@ -1,0 +1,343 @@
+package pluginhost
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/mqhk/mqhk/plugins/serve/wire"
+)
+
+func TestStartFails(t *testing.T) {
+	tests := []struct {
+		behaviour string
+		want      []string // substrings of the error
+	}{
+		{"exit before handshake", []string{"starting plugin stranger", "exit status 3", "| no licence for this machine"}},
+		{"print before handshake", []string{`loading... \x1b[31m`}},
+		{"silent", []string{"handshake timed out after 300ms"}},
+		{"hang in describe", []string{"handshake timed out after 300ms"}},
+		{"panic in describe", []string{"panic in Describe: who am I"}},
+		{"another name", []string{`reports its name as "ghost"`}},
+	}
+	for _, test := range tests {
+		t.Run(test.behaviour, func(t *testing.T) {
+			t.Parallel()
+			settings := Settings{SocketBase: t.TempDir()}
+			if !fitsSocketPath(settings.SocketBase) {
+				settings.SocketBase = ""
+			}
+			if strings.Contains(strings.Join(test.want, ""), "300ms") {
+				settings.StartTimeout = 300 * time.Millisecond
+			}
+			_, err := Start(t.Context(), fakeSource(test.behaviour), settings)
+			var failed *StartError
+			if !errors.As(err, &failed) {
+				t.Fatalf("got %v", err)
+			}
+			for _, part := range test.want {
+				if !strings.Contains(err.Error(), part) {
+					t.Errorf("the error lacks %q: %v", part, err)
+				}
+			}
+			if settings.SocketBase != "" {
+				if left, err := os.ReadDir(settings.SocketBase); err != nil || len(left) > 0 {
+					t.Errorf("left behind: %v, %v", left, err)
+				}
+			}
+		})
+	}
+}
+
+func TestStartHonoursContext(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	if _, err := Start(ctx, fakeSource("silent"), Settings{}); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestStartRejectsNonPlugins(t *testing.T) {
+	t.Parallel()
+	script := filepath.Join(t.TempDir(), "script")
+	if err := os.WriteFile(script, []byte("#!/bin/sh\necho hello from $0 >&2\nexit 4\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	text := filepath.Join(t.TempDir(), "text")
+	if err := os.WriteFile(text, []byte("no program"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct{ path, sha256, want string }{
+		{script, "", "exit status 4"}, // the interpreter read the script
+		{script, strings.Repeat("0", 64), "expected 000"},
+		{text, "", "launching " + text},
+		{script + " ", "", "no such file"},
+	} {
+		_, err := Start(t.Context(), Source{Name: "alien", Path: test.path, SHA256: test.sha256}, Settings{})
+		if failed := new(StartError); !errors.As(err, &failed) || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %v", test.path, err)
+		}
+	}
+}
+
+func TestCrashReportsExitAndStderr(t *testing.T) {
+	tests := []struct{ behaviour, exit, line string }{
+		{"exit in plan", "exit status 7", "giving up"},
+		{"panic in a goroutine", "exit status 2", "panic: out of receivers"},
+	}
+	for _, test := range tests {
+		t.Run(test.behaviour, func(t *testing.T) {
+			t.Parallel()
+			p := startPlugin(t, test.behaviour, Settings{})
+			_, err := p.Plan(t.Context(), request, echo, Events{})
+			var crash *CrashError
+			if !errors.As(err, &crash) || crash.Exit != test.exit {
+				t.Fatalf("got %v", err)
+			}
+			if !slices.Contains(crash.Stderr, test.line) {
+				t.Errorf("Stderr = %q", crash.Stderr)
+			}
+			_, err = p.Plan(t.Context(), request, echo, Events{})
+			if !errors.As(err, &crash) {
+				t.Errorf("call after the crash: %v", err)
+			}
+		})
+	}
+}
+
+func TestKilledPluginReportsCrash(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "hang in plan", Settings{})
+	errs := make(chan error)
+	go func() {
+		_, err := p.Plan(t.Context(), request, echo, Events{})
+		errs <- err
+	}()
+	p.child.Load().killGroup()
+	err := <-errs
+	if crash := new(CrashError); !errors.As(err, &crash) || crash.Exit != "signal: killed" {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestCallTimeout(t *testing.T) {
+	const limit = 200 * time.Millisecond
+	check := func(p *Process) error {
+		_, err := p.Check(t.Context(), request)
+		return err
+	}
+	plan := func(p *Process) error {
+		_, err := p.Plan(t.Context(), request, echo, Events{})
+		return err
+	}
+	for behaviour, call := range map[string]func(*Process) error{"hang in check": check, "hang in plan": plan} {
+		t.Run(behaviour, func(t *testing.T) {
+			t.Parallel()
+			p := startPlugin(t, behaviour, Settings{CallLimit: limit, StopLimit: limit})
+			var deadlineErr *DeadlineError
+			if err := call(p); !errors.As(err, &deadlineErr) || !errors.Is(err, context.DeadlineExceeded) {
+				t.Errorf("got %v", err)
+			}
+			_ = p.Stop()
+		})
+	}
+}
+
+// lateCheck returns success after its deadline has expired.
+type lateCheck struct{ wire.PluginClient }
+
+func (lateCheck) Check(ctx context.Context, _ *wire.CheckRequest, _ ...grpc.CallOption) (*wire.CheckReply, error) {
+	<-ctx.Done()
+	return &wire.CheckReply{}, nil
+}
+
+func TestLateCheckResultIsRejected(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "hang in check", Settings{CallLimit: 10 * time.Millisecond})
+	p.service = lateCheck{p.service}
+	if _, err := p.Check(t.Context(), request); !errors.As(err, new(*DeadlineError)) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestCancellationIsNotTimeout(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "hang in plan", Settings{})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := p.Plan(ctx, request, echo, Events{})
+	if deadlineErr := new(DeadlineError); errors.As(err, &deadlineErr) || !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestStopIsBounded(t *testing.T) {
+	const limit = 200 * time.Millisecond
+	for _, behaviour := range []string{"hang in stop", "hang in plan"} {
+		t.Run(behaviour, func(t *testing.T) {
+			t.Parallel()
+			p := startPlugin(t, behaviour, Settings{StopLimit: limit})
+			var calls sync.WaitGroup
+			if behaviour == "hang in plan" {
+				calls.Go(func() {
+					if _, err := p.Plan(t.Context(), request, echo, Events{}); !errors.Is(err, ErrStopped) {
+						t.Errorf("running call: %v", err)
+					}
+				})
+			}
+			if err := p.Stop(); err != nil {
+				t.Error(err)
+			}
+			calls.Wait()
+			assertCleanedUp(t, p)
+			if err := p.Stop(); err != nil {
+				t.Errorf("stopping again: %v", err)
+			}
+			if _, err := p.Plan(t.Context(), request, echo, Events{}); !errors.Is(err, ErrStopped) {
+				t.Errorf("call after Stop: %v", err)
+			}
+		})
+	}
+}
+
+func TestPlanSizeLimit(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "huge plan", Settings{MaxPlanSize: 4 << 20})
+	_, err := p.Plan(t.Context(), request, echo, Events{})
+	if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), "exceed the limit of 4194304") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestMessageSizeLimit(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "huge plan", Settings{MaxMessageSize: 10_000})
+	_, err := p.Plan(t.Context(), request, echo, Events{})
+	if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), "larger than max") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestGarbageOnStandardError(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	var got []string
+	log := newLineHandler(func(line string) {
+		mu.Lock()
+		defer mu.Unlock()
+		got = append(got, line)
+	})
+	p := startPlugin(t, "garbage on stderr", Settings{Log: log})
+	if _, err := p.Plan(t.Context(), request, echo, Events{}); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	if want := `level=WARN msg="half full" plugin=stranger disk=7`; !slices.Contains(got, want) || len(got) < 5 {
+		t.Errorf("%q is not among %q", want, got)
+	}
+	if want := `\xff\x00\x1b]`; !slices.Contains(p.log.tail(), want) {
+		t.Errorf("%q is not among %q", want, p.log.tail())
+	}
+}
+
+func TestStderrRateLimit(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	lines := 0
+	log := newLineHandler(func(string) {
+		mu.Lock()
+		defer mu.Unlock()
+		lines++
+	})
+	p := startPlugin(t, "flood stderr", Settings{Log: log})
+	if _, err := p.Plan(t.Context(), request, echo, Events{}); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	if lines > 2000+10*200 {
+		t.Errorf("%d lines were logged", lines)
+	}
+}
+
+func TestPluginEnvironment(t *testing.T) {
+	t.Setenv("MQHK_SECRET", "sesame")
+	t.Setenv("LANG", "de_DE.UTF-8")
+	p := startPlugin(t, "environment", Settings{})
+	plan, err := p.Plan(t.Context(), request, echo, Events{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	env := plan.Objects[0].Facts
+	if _, leaked := env["MQHK_SECRET"]; leaked || env["LANG"] != "de_DE.UTF-8" || env["stdin"] != "0 <nil>" {
+		t.Errorf("plugin environment: %v", env)
+	}
+	if env["PLUGIN_UNIX_SOCKET_DIR"] != p.dir {
+		t.Errorf("socket directory = %q", env["PLUGIN_UNIX_SOCKET_DIR"])
+	}
+	if info, err := os.Stat(p.dir); err != nil || info.Mode().Perm() != 0o700 {
+		t.Errorf("%v, %v", info.Mode(), err)
+	}
+}
+
+func TestTooLongSocketDirectory(t *testing.T) {
+	t.Parallel()
+	base := filepath.Join(t.TempDir(), strings.Repeat("x", 120))
+	_, err := Start(t.Context(), fakeSource("nothing"), Settings{SocketBase: base})
+	if err == nil || !strings.Contains(err.Error(), base) || !strings.Contains(err.Error(), "and the limit is") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestLongTemporaryDirectoryIsAvoided(t *testing.T) {
+	t.Setenv("TMPDIR", "/tmp/"+strings.Repeat("x", 120))
+	dir, err := makeSocketDir("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Remove(dir); err != nil {
+		t.Error(err)
+	}
+}
+
+// A plugin uses its own timer and may report a timeout just before the host's timer
+// fires. The host must wait for its own contexts, which show whether the call or the
+// whole run timed out.
+func TestPluginSeesDeadlineFirst(t *testing.T) {
+	p := &Process{lifetime: t.Context(), source: Source{Name: "early"}, settings: Settings{CallLimit: time.Hour}}
+	timeout := status.Error(codes.DeadlineExceeded, "context deadline exceeded")
+
+	run, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	call, cancelCall := p.callContext(run)
+	defer cancelCall()
+	err := p.callError(call, "plan", time.Now(), timeout)
+	if !errors.As(err, new(*DeadlineError)) || run.Err() == nil {
+		t.Errorf("near the run's deadline: error %v, run context %v", err, run.Err())
+	}
+
+	// Far from any deadline, the host does not wait.
+	call, cancelCall = p.callContext(t.Context())
+	defer cancelCall()
+	if err := p.callError(call, "plan", time.Now(), timeout); !errors.As(err, new(*DeadlineError)) || call.Err() != nil {
+		t.Errorf("far from the deadline: error %v, call context %v", err, call.Err())
+	}
+}

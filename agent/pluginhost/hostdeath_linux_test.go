@@ -1,0 +1,284 @@
+package pluginhost
+
+import (
+	"bufio"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/mqhk/mqhk/internal/procgroup"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// hostProcess is a plugin host running in a separate process.
+type hostProcess struct {
+	*exec.Cmd
+	stdout *bufio.Reader
+}
+
+func startHost(t *testing.T, base string, args ...string) hostProcess {
+	t.Helper()
+	host := exec.Command(os.Args[0])
+	host.Env = append(os.Environ(), envHost+"="+strings.Join(args, "\n"), envBase+"="+base)
+	out, err := host.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := host.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = host.Process.Kill() }) // usually dead already
+	return hostProcess{host, bufio.NewReader(out)}
+}
+
+// pluginPID reads the plugin's PID from the host's output.
+func (h hostProcess) pluginPID(t *testing.T) int {
+	t.Helper()
+	line, err := h.stdout.ReadString('\n')
+	if err != nil {
+		t.Fatal(err)
+	}
+	pid, err := strconv.Atoi(strings.TrimSpace(line))
+	if err != nil {
+		t.Fatalf("unexpected host output %q", line)
+	}
+	return pid
+}
+
+func (h hostProcess) kill() {
+	_ = h.Process.Kill()
+	_ = h.Wait()
+}
+
+// sleepers returns the PIDs of the sleep processes started by this test binary.
+func sleepers() []int {
+	var found []int
+	for pid := range allPIDs() {
+		if p, err := readProc(pid); err == nil && !p.zombie && strings.HasSuffix(cmdline(pid), sleepArg) && strings.Contains(cmdline(pid), "sleep") {
+			found = append(found, pid)
+		}
+	}
+	return found
+}
+
+// waitUntil polls cond for up to a minute.
+func waitUntil(t *testing.T, description string, cond func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !cond(); time.Sleep(2 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting until %s", description)
+		}
+	}
+}
+
+// envNoSweep hides a host's plugin from the sweeps of other processes, so that only the
+// mechanism under test can end it. The value "no signal" also disables the parent-death
+// signal.
+const envNoSweep = "MQHK_TEST_ALONE"
+
+func init() {
+	mode, ok := os.LookupEnv(envNoSweep)
+	if !ok {
+		return
+	}
+	hostID = func() string { return "no process" } // hostAlive treats this as running
+	if mode == "no signal" {
+		deathSignal = 0
+	}
+}
+
+// Either mechanism alone ends a plugin: the lifeline for one built with the SDK, and the
+// parent-death signal for a script that ignores the lifeline.
+func TestPluginDiesWithTheHost(t *testing.T) {
+	script := filepath.Join(t.TempDir(), "script")
+	ignoresSignals := "#!/bin/sh\ntrap '' TERM HUP INT QUIT PIPE\nwhile :; do sleep 0.1; done\n"
+	if err := os.WriteFile(script, []byte(ignoresSignals), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct{ name, plugin, mode string }{
+		{"lifeline", "nothing", "no signal"},
+		{"signal", script, "signal"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Setenv(envNoSweep, test.mode)
+			base := checkLeaks(t)
+			host := startHost(t, base, test.plugin)
+			var pid int
+			if test.plugin == script {
+				pid = host.scriptPID(t)
+			} else {
+				pid = host.pluginPID(t)
+			}
+			plugin := openPidfd(t, pid)
+			host.kill()
+			if !exitsWithin(t, plugin, time.Minute) {
+				_ = unix.PidfdSendSignal(plugin, unix.SIGKILL, nil, 0)
+				t.Fatal("the plugin outlived its host")
+			}
+			triggerSweep(t, base)
+		})
+	}
+}
+
+// scriptPID waits for a script plugin, which never completes the handshake, and returns
+// its PID.
+func (h hostProcess) scriptPID(t *testing.T) (pid int) {
+	t.Helper()
+	waitUntil(t, "the script runs", func() bool {
+		for _, child := range descendants(h.Process.Pid) {
+			if strings.Contains(cmdline(child.pid), "/proc/self/fd/4") {
+				pid = child.pid
+			}
+		}
+		return pid != 0
+	})
+	return pid
+}
+
+// triggerSweep starts and stops a plugin, which sweeps base.
+func triggerSweep(t *testing.T, base string) {
+	t.Helper()
+	p, err := Start(t.Context(), fakeSource("nothing"), Settings{SocketBase: base})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := p.Stop(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The next start removes a killed host's directory and kills its plugin's descendants in
+// other sessions. Those of a running host are untouched.
+func TestNextStartSweeps(t *testing.T) {
+	program, err := buildMisbehave()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		name       string
+		dirRemoved bool
+		hostAlive  bool
+	}{{name: "killed"}, {name: "killed, directory removed", dirRemoved: true}, {name: "running", hostAlive: true}} {
+		t.Run(test.name, func(t *testing.T) {
+			base := checkLeaks(t)
+			host := startHost(t, base, program, "setsid", sleepArg, program)
+			host.pluginPID(t)
+			// Find the sleeper first: after the kill, any mqhk on this machine may sweep
+			// it.
+			var pids []int
+			waitUntil(t, "one sleeper runs", func() bool { pids = sleepers(); return len(pids) == 1 })
+			sleeping := openPidfd(t, pids[0])
+			if !test.hostAlive {
+				host.kill()
+			}
+			dirs, _ := filepath.Glob(filepath.Join(base, "mqhk-*"))
+			if len(dirs) != 1 {
+				t.Fatalf("socket directories after the kill: %v", dirs)
+			}
+			next := base
+			if test.dirRemoved {
+				if err := os.RemoveAll(dirs[0]); err != nil {
+					t.Fatal(err)
+				}
+				next = t.TempDir()
+				if !fitsSocketPath(next) {
+					next = ""
+				}
+			}
+			another := startHost(t, next, "nothing")
+			another.pluginPID(t)
+			if test.hostAlive {
+				if exitsWithin(t, sleeping, 100*time.Millisecond) {
+					t.Error("the sleeper of a running host was killed")
+				}
+				if _, err := os.Stat(dirs[0]); err != nil {
+					t.Error(err)
+				}
+				host.kill()
+			} else if !exitsWithin(t, sleeping, time.Minute) {
+				t.Error("the sleeper is still running")
+			}
+			if _, err := os.Stat(dirs[0]); err == nil && !test.hostAlive {
+				t.Error("the directory still exists")
+			}
+			another.kill()
+			triggerSweep(t, base)
+		})
+	}
+}
+
+// A daemon started by one of the agent's own commands must survive, although the host
+// adopts it and cannot tell its origin.
+func TestCommandDaemonSurvives(t *testing.T) {
+	base := checkLeaks(t)
+	host := exec.Command(os.Args[0])
+	host.Env = append(os.Environ(), envBase+"="+base,
+		envCommand+"=(setsid env -i sleep "+sleepArg+" </dev/null >/dev/null 2>&1 &)")
+	out, err := host.CombinedOutput()
+	if err != nil || string(out) != "<nil> <nil>\n" {
+		t.Fatalf("%v: %s", err, out)
+	}
+	waitUntil(t, "the sleeper runs", func() bool { return len(sleepers()) > 0 })
+	pids := sleepers()
+	if len(pids) != 1 {
+		t.Errorf("surviving sleepers: %v, want one", pids)
+	}
+	for _, pid := range pids {
+		_ = unix.Kill(pid, unix.SIGKILL)
+	}
+}
+
+// Reaping adopted processes must not consume the exit status of a child that other code
+// is waiting for.
+func TestExitStatusIsNotStolen(t *testing.T) {
+	if os.Getenv(envBase) == "" { // re-run in a separate process, because running commands changes global state
+		cmd := exec.Command(os.Args[0], "-test.run=^TestExitStatusIsNotStolen$")
+		cmd.Env = append(os.Environ(), envBase+"="+checkLeaks(t))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%v: %s", err, out)
+		}
+		return
+	}
+	base := checkLeaks(t)
+	done := make(chan struct{})
+	var workers sync.WaitGroup
+	for range 4 {
+		workers.Go(func() {
+			for n := 0; ; n++ {
+				select {
+				case <-done:
+					return
+				default:
+				}
+				// The orphans are adopted by this process and exit during its scans.
+				command := exec.CommandContext(t.Context(), "/bin/sh", "-c", "(setsid true &) ; (true &) ; exit 7")
+				procgroup.Own(command)
+				err := command.Run()
+				if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 7 {
+					t.Errorf("run %d: %v", n, err)
+					return
+				}
+			}
+		})
+	}
+	for range testrun.Pick(3, 30) {
+		p, err := Start(t.Context(), fakeSource("nothing"), Settings{SocketBase: base})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := p.Stop(); err != nil {
+			t.Error(err)
+		}
+	}
+	close(done)
+	workers.Wait()
+	triggerSweep(t, base)
+}

@@ -1,0 +1,109 @@
+package pluginhost
+
+import (
+	"log/slog"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// openPidfd returns a descriptor that becomes readable when the process exits. Unlike a
+// PID, it is not confused by reuse or zombies.
+func openPidfd(t *testing.T, pid int) int {
+	t.Helper()
+	fd, err := unix.PidfdOpen(pid, 0)
+	if err != nil {
+		t.Skipf("pidfd_open(%d): %v", pid, err)
+	}
+	t.Cleanup(func() { _ = unix.Close(fd) })
+	return fd
+}
+
+// exitsWithin reports whether the process of a pidfd exits within timeout.
+func exitsWithin(t *testing.T, fd int, timeout time.Duration) bool {
+	t.Helper()
+	for {
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, int(timeout.Milliseconds()))
+		if err == unix.EINTR {
+			continue
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n == 1
+	}
+}
+
+func TestStopKillsSuspendedPlugin(t *testing.T) {
+	t.Parallel()
+	const limit = 200 * time.Millisecond
+	p := startPlugin(t, "nothing", Settings{StopLimit: limit})
+	if err := unix.Kill(p.PID(), unix.SIGSTOP); err != nil {
+		t.Fatal(err)
+	}
+	if err := p.Stop(); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestStopKillsPluginChild(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "leave a child", Settings{})
+	plan, err := p.Plan(t.Context(), request, echo, Events{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	pid, err := strconv.Atoi(plan.Objects[0].Name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	child := openPidfd(t, pid)
+	if err := p.Stop(); err != nil {
+		t.Error(err)
+	}
+	if !exitsWithin(t, child, time.Minute) {
+		t.Error("the plugin's child is still running")
+	}
+}
+
+func TestHashedFileRunsAfterReplacement(t *testing.T) {
+	t.Parallel()
+	path := t.TempDir() + "/plugin"
+	copyFile(t, os.Args[0], path)
+	opened, err := openBinary(path, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Replace the file between hashing and starting.
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte("#!/bin/sh\nexit 9\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	defer opened.close()
+	tree := newProcessTree(marker{dir: t.TempDir(), host: hostID()})
+	defer tree.release()
+	c := newChild(Source{Name: "stranger"}, opened, []string{envPlugin + "=exit before handshake"}, t.TempDir(), newStderrLog(slog.DiscardHandler, "stranger", 200), tree)
+	if err := c.start(); err != nil {
+		t.Fatal(err)
+	}
+	defer c.closeLifeline()
+	if exit, exited := c.waitExit(time.Minute); !exited || exit != "exit status 3" {
+		t.Errorf("waitExit = %q, %t", exit, exited)
+	}
+}
+
+func copyFile(t *testing.T, from, to string) {
+	t.Helper()
+	data, err := os.ReadFile(from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(to, data, 0o700); err != nil {
+		t.Fatal(err)
+	}
+}

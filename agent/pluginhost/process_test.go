@@ -1,0 +1,267 @@
+package pluginhost
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/schema"
+	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/serve/wire"
+)
+
+// startPlugin starts the fake plugin with the given behaviour. At the end of the test it
+// stops the plugin and checks that nothing is left.
+func startPlugin(tb testing.TB, behaviour string, settings Settings) *Process {
+	tb.Helper()
+	base := tb.TempDir()
+	if settings.SocketBase == "" && fitsSocketPath(base) {
+		settings.SocketBase = base
+	}
+	p, err := Start(context.Background(), fakeSource(behaviour), settings)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		if err := p.Stop(); err != nil {
+			tb.Error(err)
+		}
+		assertCleanedUp(tb, p)
+	})
+	return p
+}
+
+func assertCleanedUp(tb testing.TB, p *Process) {
+	tb.Helper()
+	select {
+	case <-p.Exited():
+	default:
+		tb.Errorf("process %d is still running", p.PID())
+	}
+	if _, err := os.Stat(p.dir); !errors.Is(err, os.ErrNotExist) {
+		tb.Errorf("the socket directory still exists: %v", err)
+	}
+}
+
+// querierFunc adapts a function to mq.Querier.
+type querierFunc func(context.Context, mq.Question) (mq.Answer, error)
+
+func (a querierFunc) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	return a(ctx, q)
+}
+
+// echo responds with the text of the query.
+var echo = querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+	return mq.Answer{Body: []byte(q.Text)}, nil
+})
+
+var request = plugins.Request{Run: "r1", Task: "receivers", Round: 1, Target: mq.Target{Name: "ORDERS", Platform: mq.IBMi}}
+
+func TestLifecycle(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "nothing", Settings{})
+	if got := p.Protocol(); got != Protocol {
+		t.Errorf("Protocol() = %d", got)
+	}
+	want := fakePlugin{}.Describe()
+	if diff := cmp.Diff(want, p.Describe(), cmpopts.IgnoreUnexported(schema.Value{})); diff != "" {
+		t.Error(diff)
+	}
+	if !p.Confirms() || !p.Performs() || len(p.SHA256()) != 64 || p.PID() <= 0 {
+		t.Errorf("confirms %t, performs %t, hash %s, pid %d", p.Confirms(), p.Performs(), p.SHA256(), p.PID())
+	}
+	diagnostics, err := p.Check(t.Context(), request)
+	if diff := cmp.Diff([]plugins.Complaint{{Path: "config.images", Text: "is true on ibmi/ORDERS"}}, diagnostics); err != nil || diff != "" {
+		t.Errorf("%v %s", err, diff)
+	}
+	plan, err := p.Plan(t.Context(), request, echo, Events{})
+	if err != nil || !plan.Again || plan.Objects[0].Name != "ORDERS" {
+		t.Errorf("plan %v, %v", plan, err)
+	}
+	action := plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "BACKUP CFSTRUCT(APP1)"}}
+	result, err := p.Confirm(t.Context(), action, echo, Events{})
+	if want := (plugins.Result{Action: "7", State: plugins.Pending, After: time.Minute, Evidence: "DISPLAY CFSTATUS(*)"}); err != nil || result != want {
+		t.Errorf("confirmed %v, %v", result, err)
+	}
+	do := func(_ context.Context, c plugins.Command) (mq.Answer, error) {
+		return mq.Answer{Body: []byte(c.Text)}, nil
+	}
+	result, err = p.Perform(t.Context(), action, echo, do, Events{})
+	if want := (plugins.Result{Action: "7", State: plugins.Done, Evidence: "BACKUP CFSTRUCT(APP1)"}); err != nil || result != want {
+		t.Errorf("performed %v, %v", result, err)
+	}
+}
+
+func TestManyTargetsOnOneProcess(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "questions", Settings{MaxConcurrentQueries: 4})
+	var group sync.WaitGroup
+	for range 8 {
+		group.Go(func() {
+			plan, err := p.Plan(t.Context(), request, echo, Events{})
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			for i, object := range plan.Objects {
+				if object.Name != fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i) {
+					t.Errorf("query %d got response %q", i, object.Name)
+				}
+			}
+		})
+	}
+	group.Wait()
+}
+
+func TestPreviousResultsReachPlugin(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "big earlier", Settings{})
+	r := request
+	for i := range 20_000 {
+		r.Earlier = append(r.Earlier, plugins.Result{Action: fmt.Sprint(i), State: plugins.Done, Evidence: strings.Repeat("CSQE121I ", 30)})
+	}
+	plan, err := p.Plan(t.Context(), r, echo, Events{})
+	if err != nil || plan.Objects[0].Name != "20000" {
+		t.Errorf("%v, %v", plan, err)
+	}
+}
+
+func TestProgressAndLog(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "log", Settings{})
+	var got []string
+	events := Events{
+		Progress: func(done, total int64, what string) { got = append(got, fmt.Sprintf("%d/%d %s", done, total, what)) },
+		Log:      newLineHandler(func(line string) { got = append(got, line) }),
+	}
+	if _, err := p.Plan(t.Context(), request, echo, events); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{
+		"1/2 half",
+		"level=WARN msg=late plugin=stranger target=ORDERS object=AMQAJRN receiver.name=AMQA000008 receiver.bytes=42",
+		`level=DEBUG msg="not wanted" plugin=stranger target=ORDERS`,
+		`2/2 all \x1b[2J`,
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestQueryErrorsReachPlugin(t *testing.T) {
+	t.Parallel()
+	query := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"}
+	p := startPlugin(t, "fail in plan", Settings{})
+	for _, want := range []error{
+		&mq.NotAnswered{Question: query},
+		&mq.Failed{Question: query, Body: []byte("AMQ8118E: Queue manager does not exist.\nmore")},
+		&mq.TimedOut{Question: query, After: time.Minute},
+	} {
+		failing := querierFunc(func(context.Context, mq.Question) (mq.Answer, error) { return mq.Answer{}, want })
+		_, err := p.Plan(t.Context(), request, failing, Events{})
+		var pluginErr *PluginError
+		if !errors.As(err, &pluginErr) || pluginErr.Call != "Plan" || !strings.HasSuffix(err.Error(), "no plan for ibmi/ORDERS: "+want.Error()) {
+			t.Errorf("got %v", err)
+		}
+		if inner := errors.Unwrap(pluginErr.Err); !cmp.Equal(inner, want) {
+			t.Errorf("the cause is %#v", inner)
+		}
+	}
+	_, err := p.Plan(t.Context(), request, nil, Events{})
+	if notAnswered := new(mq.NotAnswered); !errors.As(err, &notAnswered) {
+		t.Errorf("without a querier: %v", err)
+	}
+}
+
+func TestInvalidQueriesAreRefused(t *testing.T) {
+	never := querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+		t.Errorf("unexpected query: %s", q)
+		return mq.Answer{}, nil
+	})
+	for behaviour, reason := range map[string]string{
+		"question in CL":         "does not declare the query language CL",
+		"change as a question":   "a change command is not allowed as a query",
+		"nonsense as a question": "please",
+	} {
+		t.Run(behaviour, func(t *testing.T) {
+			t.Parallel()
+			p := startPlugin(t, behaviour, Settings{})
+			_, err := p.Plan(t.Context(), request, never, Events{})
+			if refused := new(mq.Refused); !errors.As(err, &refused) || !strings.Contains(err.Error(), reason) {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+func TestUndeclaredActionIsRejected(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "unlisted action", Settings{})
+	if _, err := p.Plan(t.Context(), request, echo, Events{}); err == nil || !strings.Contains(err.Error(), `has kind "delete"`) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestAbandonedQueryIsCancelled(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "cancel", Settings{MaxConcurrentQueries: 1})
+	slow := querierFunc(func(ctx context.Context, q mq.Question) (mq.Answer, error) {
+		if q.Text == "DISPLAY QLOCAL(SLOW)" {
+			<-ctx.Done()
+			return mq.Answer{}, ctx.Err()
+		}
+		return echo(ctx, q)
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	// With a single slot, the second query runs only if the first was cancelled.
+	plan, err := p.Plan(ctx, request, slow, Events{})
+	if err != nil || plan.Objects[0].Name != "DISPLAY QLOCAL(FAST)" {
+		t.Errorf("%v, %v", plan, err)
+	}
+}
+
+func TestPerformRefusesOtherCommand(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "another command", Settings{})
+	action := plugins.Action{ID: "7", Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
+	do := func(context.Context, plugins.Command) (mq.Answer, error) {
+		t.Error("a command was sent")
+		return mq.Answer{}, nil
+	}
+	_, err := p.Perform(t.Context(), action, echo, do, Events{})
+	if refused := new(mq.Refused); !errors.As(err, &refused) || refused.Question.Text != "DELETE QLOCAL(PAYROLL)" {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestPanicFailsOnlyTheCall(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "panic in plan", Settings{})
+	pattern := regexp.MustCompile(`panic in Plan: runtime error: index out of range \[0\] with length 0 \(main_test\.go:\d+\)$`)
+	for range 2 { // the process survives
+		_, err := p.Plan(t.Context(), request, echo, Events{})
+		remote := new(wire.Error)
+		if !errors.As(err, &remote) || !remote.Panic || !pattern.MatchString(err.Error()) {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestHostInsidePluginIsRefused(t *testing.T) {
+	t.Setenv(serve.Handshake().MagicCookieKey, "anything")
+	if _, err := Start(t.Context(), fakeSource("nothing"), Settings{}); !errors.Is(err, ErrInsidePlugin) {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,308 @@
+package pluginhost
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/mqhk/mqhk/internal/procgroup"
+)
+
+// processTree tracks a plugin's process, which leads its own session, and all its
+// descendants. A descendant that changed its session and environment and lost its parent
+// is still found, because it is reparented to the host (see subreaper).
+//
+// A process belongs to the tree if it is in the leader's session, has the tree's marker
+// in its environment, was seen as a descendant earlier, or holds one of the plugin's
+// pipes. Any other adopted process is attributed to the plugin only if nothing else could
+// have started it. Otherwise it is left alone, because it might be a queue manager
+// started by a command.
+type processTree struct {
+	marker marker
+
+	mu          sync.Mutex
+	leader      int // PID; 0 before the start
+	leaderAlive bool
+	pipes       []string
+	known       map[int]uint64 // start time of each known member, by PID
+}
+
+// allTrees is the registry of this process's plugin process trees.
+var allTrees struct {
+	scanMu sync.Mutex // serializes scans
+
+	mu        sync.Mutex
+	trees     []*processTree
+	launches  int // total number of launches begun
+	launching int // number of launches in progress
+}
+
+// newProcessTree registers an empty tree. The caller must call release.
+func newProcessTree(m marker) *processTree {
+	f := &processTree{marker: m, known: make(map[int]uint64)}
+	allTrees.mu.Lock()
+	defer allTrees.mu.Unlock()
+	if len(allTrees.trees) == 0 {
+		subreaper.enable()
+	}
+	allTrees.trees = append(allTrees.trees, f)
+	return f
+}
+
+// release unregisters the tree, whose processes should all have exited.
+func (f *processTree) release() {
+	allTrees.mu.Lock()
+	defer allTrees.mu.Unlock()
+	allTrees.trees = slices.DeleteFunc(allTrees.trees, func(other *processTree) bool { return other == f })
+	if len(allTrees.trees) == 0 {
+		subreaper.disable()
+	}
+}
+
+// launch calls start, which returns the leader's PID. It counts launches so that a scan
+// does not mistake a newly forked process for an orphan.
+func (f *processTree) launch(pipes []*os.File, start func() (pid int, err error)) error {
+	allTrees.mu.Lock()
+	allTrees.launches++
+	allTrees.launching++
+	allTrees.mu.Unlock()
+	pid, err := start()
+	f.mu.Lock()
+	if f.leader = pid; err == nil {
+		f.leaderAlive = true
+		f.pipes = pipeNames(pipes)
+	}
+	f.mu.Unlock()
+	allTrees.mu.Lock()
+	allTrees.launching--
+	allTrees.mu.Unlock()
+	return err
+}
+
+// leaderExited must be called before the leader is reaped, since its PID can then be
+// reused.
+func (f *processTree) leaderExited() {
+	allTrees.scanMu.Lock()
+	defer allTrees.scanMu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.leaderAlive = false
+}
+
+// treesSnapshot is a snapshot of allTrees.
+type treesSnapshot struct {
+	leaders  map[int]*processTree
+	markers  map[string]*processTree
+	launches int
+	stable   bool // no launch was in progress
+}
+
+func snapshotTrees() treesSnapshot {
+	allTrees.mu.Lock()
+	defer allTrees.mu.Unlock()
+	c := treesSnapshot{map[int]*processTree{}, map[string]*processTree{}, allTrees.launches, allTrees.launching == 0}
+	for _, f := range allTrees.trees {
+		f.mu.Lock()
+		if f.leader != 0 {
+			c.leaders[f.leader] = f
+		}
+		f.mu.Unlock()
+		c.markers[f.marker.dir] = f
+	}
+	return c
+}
+
+// scan returns the members of the tree, other than the leader, that are running or cannot
+// be reaped yet. It also reaps zombies that this process has adopted.
+func (f *processTree) scan() []proc {
+	allTrees.scanMu.Lock()
+	defer allTrees.scanMu.Unlock()
+	self, err := readProc(os.Getpid())
+	if err != nil {
+		return nil // no /proc
+	}
+	before := snapshotTrees()
+	all := children(self.pid)
+	now := snapshotTrees()
+	now.stable = before.stable && now.launches == before.launches
+	var roots []int
+	if leader := f.leaderPID(); leader != 0 {
+		roots = append(roots, leader)
+	}
+	var found []proc
+	for _, pid := range all {
+		child, err := readProc(pid)
+		switch {
+		case err != nil, before.leaders[pid] != nil, now.leaders[pid] != nil:
+		case child.parent != self.pid:
+		case child.session == self.session && !child.zombie: // for example a command run by another package
+		case child.zombie && (!now.stable || !isAdopted(child, self) || reap(pid)):
+		case f.owns(child, now):
+			found, roots = append(found, child), append(roots, pid)
+		}
+	}
+	for _, p := range descendants(roots...) {
+		if !p.zombie { // reaped by its parent, or by the host once adopted
+			found = append(found, p)
+		}
+	}
+	f.remember(found)
+	return found
+}
+
+// isAdopted reports whether child was reparented to this process. Children that the
+// process starts, and waits for, itself are in its session, and either in its group or
+// leaders of their own (internal/procgroup).
+func isAdopted(child, self proc) bool {
+	return child.session != self.session || child.group != child.pid && child.group != self.group
+}
+
+// owns reports whether an adopted process belongs to the tree.
+func (f *processTree) owns(child proc, now treesSnapshot) bool {
+	f.mu.Lock()
+	start, known := f.known[child.pid]
+	leader, pipes := f.leader, f.pipes
+	f.mu.Unlock()
+	if known && start == child.start || leader != 0 && child.session == leader {
+		return true
+	}
+	if now.leaders[child.session] != nil || !runsAsCurrentUser(child.pid) {
+		return false
+	}
+	switch m, err := readMarker(child.pid); {
+	case err != nil:
+		return false
+	case m.dir != "":
+		return m.dir == f.marker.dir || m.host == f.marker.host && now.markers[m.dir] == nil
+	}
+	// A newly forked process holds all of the host's descriptors and has no marker yet.
+	return now.stable && (holdsPipe(child.pid, pipes) || !procgroup.Used() && subreaper.cameFromPlugin(child))
+}
+
+// remember records the members found and forgets those that have exited.
+func (f *processTree) remember(found []proc) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range found {
+		f.known[p.pid] = p.start
+	}
+	for pid, start := range f.known {
+		if p, err := readProc(pid); err != nil || p.start != start {
+			delete(f.known, pid)
+		}
+	}
+}
+
+// leaderPID returns the leader's PID, or 0 if it is not running.
+func (f *processTree) leaderPID() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.leaderAlive {
+		return 0
+	}
+	return f.leader
+}
+
+// residentBytes returns the total resident memory of the tree.
+func (f *processTree) residentBytes() int64 {
+	var sum int64
+	if leader := f.leaderPID(); leader != 0 {
+		sum = residentBytes(leader)
+	}
+	for _, p := range f.scan() {
+		sum += residentBytes(p.pid)
+	}
+	return sum
+}
+
+// killDescendants kills all members except the leader, until two consecutive scans find
+// none. It fails after timeout if a process does not exit or new ones keep appearing.
+func (f *processTree) killDescendants(timeout time.Duration) error {
+	deadline := time.Now().Add(timeout)
+	for emptyScans := 0; emptyScans < 2; {
+		remaining := f.scan()
+		if len(remaining) == 0 {
+			emptyScans++
+			continue
+		}
+		emptyScans = 0
+		for _, p := range remaining {
+			p.kill()
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("descendant process %d is still running, or new ones keep appearing", remaining[0].pid)
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return nil
+}
+
+// pipeNames returns the link targets of pipes as they appear in /proc/PID/fd.
+func pipeNames(pipes []*os.File) []string {
+	var targets []string
+	for _, pipe := range pipes {
+		if name, err := os.Readlink(fmt.Sprintf("/proc/self/fd/%d", pipe.Fd())); err == nil {
+			targets = append(targets, name)
+		}
+	}
+	return targets
+}
+
+// holdsPipe reports whether a process has one of the pipes open.
+func holdsPipe(pid int, pipes []string) bool {
+	fds, _ := readDirNames(procPath(pid, "fd")) // fails without permission or if the process has exited
+	return slices.ContainsFunc(fds, func(fd string) bool {
+		name, err := os.Readlink(procPath(pid, "fd/"+fd))
+		return err == nil && slices.Contains(pipes, name)
+	})
+}
+
+// subreaper makes this process adopt orphaned descendants (PR_SET_CHILD_SUBREAPER) while
+// any plugin is running. allTrees.mu guards enable and disable.
+var subreaper subreaperState
+
+type subreaperState struct {
+	wasEnabled    bool           // already a subreaper, so adopted processes may have any origin
+	priorChildren map[int]uint64 // start times, by PID, of children that predate the plugins
+}
+
+func (a *subreaperState) enable() {
+	var enabled int
+	if unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&enabled)), 0, 0, 0) == nil {
+		a.wasEnabled = enabled != 0
+	}
+	a.priorChildren = make(map[int]uint64)
+	for _, pid := range children(os.Getpid()) {
+		if p, err := readProc(pid); err == nil {
+			a.priorChildren[pid] = p.start
+		}
+	}
+	if !a.wasEnabled {
+		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // fails before Linux 3.4; see docs/limits.md
+	}
+}
+
+func (a *subreaperState) disable() {
+	if !a.wasEnabled {
+		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0)
+	}
+}
+
+// cameFromPlugin reports whether an adopted child can only have come from a plugin. This
+// is never certain for PID 1, which adopts every orphan in its container.
+func (a *subreaperState) cameFromPlugin(child proc) bool {
+	start, existed := a.priorChildren[child.pid]
+	return os.Getpid() != 1 && !a.wasEnabled && !(existed && start == child.start)
+}
+
+// reap reaps an exited child. It returns false while some of the child's threads are
+// still exiting.
+func reap(pid int) bool {
+	reaped, err := unix.Wait4(pid, nil, unix.WNOHANG, nil)
+	return reaped == pid || err != nil
+}

@@ -1,0 +1,81 @@
+//go:build unix
+
+package registry
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Each kind of unusable file is listed with its state and reason, and is not started.
+func TestStates(t *testing.T) {
+	s := newSite(t)
+	script := s.installScript("model", "1.0")
+	outside := t.TempDir()
+	for name, test := range map[string]struct {
+		make   func(path string) error
+		want   State
+		reason string
+	}{
+		"journal": {func(p string) error { return os.Link(script, p) }, Shadows, "built-in"},
+		"dir":     {func(p string) error { return os.Mkdir(p, 0o755) }, Broken, "not a regular file"},
+		"flat":    {func(p string) error { return os.WriteFile(p, nil, 0o644) }, NotExecutable, "chmod +x"},
+		"open":    {func(p string) error { return writeMode(p, 0o757) }, Writable, "is world-writable"},
+		"nowhere": {func(p string) error { return os.Symlink("gone", p) }, Broken, "dangling"},
+		"circle":  {func(p string) error { return os.Symlink(filepath.Base(p), p) }, Broken, ""},
+		"linked":  {func(p string) error { return os.Symlink(script, p) }, NotLocked, "not in"},
+		"led": {func(p string) error { // link to a valid file in a world-writable directory
+			target := filepath.Join(outside, "everybody")
+			return errors.Join(os.Mkdir(target, 0o755), os.Chmod(target, os.ModeSticky|0o777), writeMode(filepath.Join(target, "x"), 0o755),
+				os.Symlink(filepath.Join(target, "x"), p))
+		}, Writable, "everybody"},
+		"device":                   {func(p string) error { return os.Symlink("/dev/null", p) }, Broken, "not a regular file"},
+		"Upper":                    {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
+		"1st":                      {func(p string) error { return writeMode(p, 0o755) }, Broken, "start with a letter"},
+		"":                         {func(p string) error { return writeMode(p, 0o755) }, Broken, "must not be empty"},
+		"a.sh":                     {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
+		"a\x1b[2Jb\n\u202e":        {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
+		"\xff":                     {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
+		strings.Repeat("long", 20): {func(p string) error { return writeMode(p, 0o755) }, Broken, "at most 64"},
+	} {
+		s.must(test.make(s.path(name)))
+		e := s.listEntry(name)
+		if e.State != test.want || !strings.Contains(e.Why, test.reason) || e.Version != "" {
+			t.Errorf("%q: %+v, want %s because of %q", name, e, test.want, test.reason)
+		}
+		if strings.ContainsAny(e.Why, "\x1b\n\u202e") {
+			t.Errorf("%q: the reason has control characters: %q", name, e.Why)
+		}
+		if name == "journal" {
+			continue // this name starts the built-in plugin
+		}
+		if err := s.startAndStop(name); err == nil {
+			t.Errorf("%q was started", name)
+		}
+		if _, err := s.Lock(t.Context(), Locking{What: name}); test.want != NotLocked {
+			s.assertRefused(err, e.State)
+		}
+	}
+	if list, _ := s.List(); len(list) != 17 { // the cases above and "model"
+		t.Errorf("%d entries", len(list))
+	}
+}
+
+func TestUnreadablePlugin(t *testing.T) {
+	if os.Geteuid() == 0 {
+		t.Skip("root can read every file")
+	}
+	s := newSite(t)
+	s.must(writeMode(s.path("fdc"), 0o111))
+	if e := s.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
+		t.Errorf("listed as %+v", e)
+	}
+	s.assertRefused(s.lockError(Locking{What: "fdc"}), Broken)
+}
+
+func writeMode(path string, mode os.FileMode) error {
+	return errors.Join(os.WriteFile(path, []byte("#!/bin/sh\n"), 0o600), os.Chmod(path, mode))
+}

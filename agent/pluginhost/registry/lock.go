@@ -1,0 +1,244 @@
+package registry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// LockOptions are the arguments of [Registry.Lock].
+type Locking /*rename:Locking:LockOptions*/ struct {
+	// Plugin is the name of a plugin in the plugin directory or, if it contains a path
+	// separator, the path of a file.
+	What/*rename:What:Plugin*/ string
+	// Replace allows overwriting a conflicting entry.
+	Replace bool
+	// Platform, as GOOS/GOARCH, adds the hash of a file for another system to an existing
+	// entry, without starting the file. Empty means this system.
+	Platform string
+	// Log receives the plugin's standard error. It may be nil.
+	Log slog.Handler
+}
+
+// Change is the result of [Registry.Lock].
+type Change struct {
+	Name      string   `json:"name"`
+	Version   string   `json:"version"`
+	Protocol  int      `json:"protocol"`
+	Platform  string   `json:"platform"`
+	SHA256    string   `json:"sha256"`
+	File      string   `json:"file"` // the plugin file
+	LockFile  string   `json:"lock_file"`
+	Changed   bool     `json:"changed"`             // false if the entry was already up to date
+	Dropped   []string `json:"dropped,omitempty"`   // platforms whose hashes belonged to another version
+	Elsewhere bool     `json:"elsewhere,omitempty"` // the file is not the one in the plugin directory
+}
+
+// ConflictError reports that the lock file has a different entry for the plugin and
+// LockOptions.Replace is not set.
+type ConflictError struct {
+	Platform       string
+	Old, New       policies.LockedPlugin
+	LockFile       string
+	ReplaceCommand string // may be empty
+}
+
+func (e *ConflictError) Error() string {
+	text := fmt.Sprintf("%s has a different entry for %s:\n    locked  %s\n    found   %s", e.LockFile, e.Old.Name, e.formatEntry(e.Old), e.formatEntry(e.New))
+	if e.ReplaceCommand != "" {
+		text += "\n  to trust the new file instead, run: " + e.ReplaceCommand
+	}
+	return text
+}
+
+func (e *ConflictError) formatEntry(p policies.LockedPlugin) string {
+	hash := p.SHA256[e.Platform]
+	if hash == "" {
+		hash = "not locked"
+	}
+	return fmt.Sprintf("version %s, protocol %d, %s %s", p.Version, p.Protocol, e.Platform, hash)
+}
+
+// ErrNoConfiguration is returned by [Registry.Lock] without a configuration directory.
+var ErrNoConfiguration = errors.New("no configuration directory for the lock file; specify one with --config")
+
+// Lock records a plugin in the lock file. It starts the hashed file once to read its
+// version, so calling Lock implies consent to run it. A different existing entry is a
+// [*ConflictError] unless opts.Replace is set.
+func (r *Roster) Lock(ctx context.Context, opts Locking) (Change, error) {
+	if r.Config == "" {
+		return Change{}, ErrNoConfiguration
+	}
+	name, path, err := r.resolveFile(opts)
+	if err != nil {
+		return Change{}, err
+	}
+	if _, err := r.readLock(); err != nil { // fail before starting anything
+		return Change{}, err
+	}
+	// A lock file that others can write would be ignored anyway.
+	if state, reason := checkTrusted(filepath.Join(r.Config, policies.LockName)); state != "" {
+		return Change{}, &RefusedError{Plugin: name, State: state, Reason: reason}
+	}
+	hash, err := pluginhost.Hash(path)
+	if err != nil {
+		return Change{}, &RefusedError{Plugin: name, State: Broken, Reason: err.Error()}
+	}
+	c := Change{Name: name, Platform: opts.Platform, SHA256: hash, File: path, Elsewhere: opts.Platform == "" && r.isElsewhere(path, name)}
+	if opts.Platform == "" {
+		c.Platform = Platform()
+		if err := r.readVersion(ctx, &c, opts.Log); err != nil {
+			return Change{}, err
+		}
+	}
+	err = r.edit(ctx, func(lock policies.Lock) (policies.LockedPlugin, bool, error) {
+		return r.mergeEntry(lock, &c, opts)
+	})
+	if err != nil {
+		return Change{}, err
+	}
+	return c, nil
+}
+
+// resolveFile returns the name and file of the plugin to lock.
+func (r *Roster) resolveFile(opts Locking) (name, path string, err error) {
+	refuse := func(state State, format string, args ...any) (string, string, error) {
+		return "", "", &RefusedError{Plugin: name, State: state, Reason: fmt.Sprintf(format, args...)}
+	}
+	name, path = opts.What, opts.What
+	if opts.Platform != "" {
+		problem := policies.CheckPlatform(opts.Platform)
+		if opts.Platform == Platform() {
+			problem = opts.Platform + " is this system; omit --platform so that the plugin is started and its version read"
+		}
+		if problem != "" {
+			return refuse(Broken, "%s", problem)
+		}
+	}
+	switch isPath := strings.ContainsAny(opts.What, `/`+string(os.PathSeparator)); {
+	case isPath:
+		if name, err = pluginNameFromPath(path); err != nil {
+			return refuse(Broken, "%v", err)
+		}
+	case opts.Platform != "":
+		return refuse(Broken, "with --platform, give the path of the file: the plugin directory holds files for this system")
+	case plugins.CheckName(name) == "" && r.Settings.Directory == "":
+		return refuse(Missing, "%s, or give the path of a file", reasonNoDirectory)
+	default:
+		path = filepath.Join(r.Settings.Directory, FileName(name))
+	}
+	switch problem := plugins.CheckName(name); {
+	case r.isBuiltin(name):
+		return refuse(Shadows, "%s", reasonShadows)
+	case problem != "":
+		return refuse(Broken, "%s", problem)
+	}
+	state, reason := checkFile(path)
+	if state == NotExecutable && opts.Platform != "" {
+		state = ""
+	}
+	if state != "" {
+		return refuse(state, "%s", reason)
+	}
+	if opts.Platform != "" {
+		if problem := checkExecutableFormat(path, opts.Platform); problem != "" {
+			return refuse(Broken, "%s", problem)
+		}
+	}
+	return name, path, nil
+}
+
+// pluginNameFromPath returns the plugin name for a file built for any system.
+func pluginNameFromPath(path string) (string, error) {
+	base := filepath.Base(path)
+	name, ok := strings.CutPrefix(base, prefix)
+	if !ok {
+		return base, fmt.Errorf("a plugin file must be named %sNAME, not %q", prefix, base)
+	}
+	return strings.TrimSuffix(name, ".exe"), nil
+}
+
+// isElsewhere reports whether path differs from the file that Start would run for name.
+func (r *Roster) isElsewhere(path, name string) bool {
+	installed, err := os.Stat(filepath.Join(r.Settings.Directory, FileName(name)))
+	if err != nil || r.Settings.Directory == "" {
+		return true
+	}
+	info, err := os.Stat(path)
+	return err != nil || !os.SameFile(installed, info)
+}
+
+// readVersion starts the plugin, stores its version and protocol in c, and stops it.
+func (r *Roster) readVersion(ctx context.Context, c *Change, log slog.Handler) error {
+	source := pluginhost.Source{Name: c.Name, Path: c.File, SHA256: c.SHA256}
+	process, err := pluginhost.Start(ctx, source, r.HostSettings(log))
+	if hashErr := (*pluginhost.HashError)(nil); errors.As(err, &hashErr) {
+		return &RefusedError{Plugin: c.Name, State: Differs, Reason: fmt.Sprintf("%s was changed while it was being locked", c.File)}
+	}
+	if err != nil {
+		return err
+	}
+	c.Version, c.Protocol = process.Describe().Version, process.Protocol()
+	if err := process.Stop(); err != nil { //nolint:contextcheck // must stop even if ctx is done
+		return err
+	}
+	if problem := plugins.CheckVersion(c.Version); problem != "" {
+		return &RefusedError{Plugin: c.Name, State: Broken, Reason: "the plugin reports an invalid version: " + problem}
+	}
+	return nil
+}
+
+// mergeEntry returns the plugin's new entry and whether it differs from the existing one.
+// It also completes c.
+func (r *Roster) mergeEntry(lock policies.Lock, c *Change, opts Locking) (policies.LockedPlugin, bool, error) {
+	old, found := lock.Find(c.Name)
+	c.LockFile = lock.File
+	if opts.Platform != "" {
+		if !found {
+			return old, false, &RefusedError{Plugin: c.Name, State: NotLocked, Fix: r.command("plugin", "lock", c.Name),
+				Reason: fmt.Sprintf("the plugin is not in %s; first lock it on a system where it runs, to record its version", lock.File)}
+		}
+		c.Version, c.Protocol = old.Version, old.Protocol
+	}
+	entry := policies.LockedPlugin{Name: c.Name, Version: c.Version, Protocol: c.Protocol, SHA256: map[string]string{c.Platform: c.SHA256}}
+	if !found {
+		c.Changed = true
+		return entry, true, nil
+	}
+	sameVersion := old.Version == entry.Version && old.Protocol == entry.Protocol
+	oldHash := old.SHA256[c.Platform]
+	if conflict := !sameVersion || oldHash != "" && oldHash != c.SHA256; conflict && !opts.Replace {
+		return old, false, &ConflictError{Platform: c.Platform, Old: old, New: entry, LockFile: lock.File, ReplaceCommand: r.replaceCommand(opts)}
+	}
+	for platform, hash := range old.SHA256 {
+		switch {
+		case platform == c.Platform:
+		case sameVersion:
+			entry.SHA256[platform] = hash
+		default:
+			c.Dropped = append(c.Dropped, platform)
+		}
+	}
+	slices.Sort(c.Dropped)
+	c.Changed = !sameVersion || !maps.Equal(old.SHA256, entry.SHA256)
+	return entry, c.Changed, nil
+}
+
+// replaceCommand returns the command line that repeats opts with --replace.
+func (r *Roster) replaceCommand(opts Locking) string {
+	args := []string{"plugin", "lock", "--replace"}
+	if opts.Platform != "" {
+		args = append(args, "--platform", opts.Platform)
+	}
+	return r.command(append(args, opts.What)...)
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"strings"
+
+	goplugin "github.com/hashicorp/go-plugin"
+
+	"google.golang.org/grpc"
+
+	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/serve/wire"
+)
+
+// serveRaw serves the protocol without package serve, which would prevent these
+// violations.
+func serveRaw(behaviour string) {
+	goplugin.Serve(&goplugin.ServeConfig{
+		HandshakeConfig:  serve.Handshake(),
+		VersionedPlugins: serve.Versions(&rawServer{behaviour: strings.TrimPrefix(behaviour, "wire: ")}),
+		GRPCServer:       goplugin.DefaultGRPCServer,
+	})
+}
+
+// rawServer implements every call according to its behaviour.
+type rawServer struct {
+	wire.UnimplementedPluginServer
+	behaviour string
+}
+
+func (b *rawServer) Describe(context.Context, *wire.DescribeRequest) (*wire.DescribeReply, error) {
+	reply := &wire.DescribeReply{Name: "misbehave", Version: "1.0.0", Languages: []string{"MQSC"}, HasPerform: true, HasConfirm: true, HasCheck: true}
+	switch b.behaviour {
+	case "an enormous description":
+		reply.Doc = strings.Repeat("x", 64<<20)
+	case "no name":
+		reply.Name = ""
+	}
+	return reply, nil
+}
+
+func (b *rawServer) Check(context.Context, *wire.CheckRequest) (*wire.CheckReply, error) {
+	return &wire.CheckReply{Diagnostics: []*wire.Diagnostic{{Text: strings.Repeat("x", 64<<20)}}}, nil
+}
+
+type stream = grpc.BidiStreamingServer[wire.FromHost, wire.FromPlugin]
+
+func (b *rawServer) Plan(s stream) error { return b.handle(s) }
+
+func (b *rawServer) Confirm(s stream) error { return b.handle(s) }
+
+func (b *rawServer) Perform(s stream) error { return b.handle(s) }
+
+func (b *rawServer) handle(s stream) error {
+	if _, err := s.Recv(); err != nil {
+		return err
+	}
+	plan := func(part *wire.PlanPart) *wire.FromPlugin {
+		return &wire.FromPlugin{Message: &wire.FromPlugin_Plan{Plan: part}}
+	}
+	switch b.behaviour {
+	case "an enormous reply":
+		return s.Send(plan(&wire.PlanPart{Strings: []string{strings.Repeat("x", 64<<20)}, Last: true}))
+	case "a plan without end":
+		for {
+			part := &wire.PlanPart{Objects: make([]*wire.Object, 1000)}
+			for i := range part.Objects {
+				part.Objects[i] = &wire.Object{}
+			}
+			if err := s.Send(plan(part)); err != nil {
+				return err
+			}
+		}
+	case "progress without end":
+		for {
+			if err := s.Send(&wire.FromPlugin{Message: &wire.FromPlugin_Progress{Progress: &wire.Progress{Done: 1, Label: "on and on"}}}); err != nil {
+				return err
+			}
+		}
+	case "a million questions at once":
+		for id := range uint64(1_000_000) {
+			if err := s.Send(queryMessage(id, "DISPLAY QMSTATUS")); err != nil {
+				return err
+			}
+		}
+	case "one id twice":
+		_ = s.Send(queryMessage(1, "DISPLAY QMSTATUS"))
+		_ = s.Send(queryMessage(1, "DISPLAY QMSTATUS"))
+	case "a command in a plan":
+		command := &wire.Command{Language: "MQSC", QueueManager: "QM1", Text: "DELETE QLOCAL(PAYROLL)"}
+		if err := s.Send(&wire.FromPlugin{Message: &wire.FromPlugin_Execute{Execute: &wire.Execute{Id: 1, Command: command}}}); err != nil {
+			return err
+		}
+		response, err := s.Recv()
+		if err != nil {
+			return err
+		}
+		return s.Send(&wire.FromPlugin{Message: &wire.FromPlugin_Failure{Failure: response.GetResponse().GetFailure()}})
+	case "a plan for a result":
+		return s.Send(plan(&wire.PlanPart{Last: true}))
+	case "no result":
+		return nil
+	}
+	<-s.Context().Done()
+	return s.Context().Err()
+}
+
+func queryMessage(id uint64, text string) *wire.FromPlugin {
+	query := &wire.Query{Id: id, Language: "MQSC", QueueManager: "QM1", Text: text}
+	return &wire.FromPlugin{Message: &wire.FromPlugin_Query{Query: query}}
+}

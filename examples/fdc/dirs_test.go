@@ -1,0 +1,42 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// iniQuerier responds to every query with the same mqs.ini.
+type iniQuerier string
+
+func (i iniQuerier) Ask(context.Context, mq.Question) (mq.Answer, error) {
+	return mq.Answer{Body: []byte(i)}, nil
+}
+
+// A missing or ambiguous directory is never guessed. The format is described in the IBM
+// topics "QueueManager stanza of the mqs.ini file" and "AllQueueManagers stanza".
+func TestReportDirs(t *testing.T) {
+	const machine, qm1 = "AllQueueManagers:\n   DefaultPrefix=/var/mqm\n", "QueueManager:\n   Name=QM1\n   Prefix=/var/mqm\n   Directory=QM!1\n"
+	for _, test := range []struct {
+		name string
+		text iniQuerier
+		want []string // nil means an error
+	}{
+		{"as crtmqm writes it", machine + qm1, []string{"/var/mqm/errors", "/var/mqm/qmgrs/QM!1/errors", "/var/mqm/trace"}},
+		{"data elsewhere", machine + "QueueManager:\n   Name=QM1\n   DataPath=/MQHA/QM1\n", []string{"/MQHA/QM1/errors", "/var/mqm/errors", "/var/mqm/trace"}},
+		{"machine directories only", machine + "QueueManager:\n   Name=QM1\n", []string{"/var/mqm/errors", "/var/mqm/trace"}},
+		{"queue manager directory only", qm1, []string{"/var/mqm/qmgrs/QM!1/errors"}},
+		{"two prefixes", machine + machine + qm1, []string{"/var/mqm/qmgrs/QM!1/errors"}},
+		{"relative paths", "AllQueueManagers:\n   DefaultPrefix=mqm\nQueueManager:\n   Name=QM1\n   DataPath=QM1\n", nil},
+		{"another queue manager", machine + "QueueManager:\n   Name=qm1\n   DataPath=/MQHA/QM1\n", nil},
+		{"duplicate queue manager", machine + qm1 + qm1, nil},
+		{"empty file", "", nil},
+	} {
+		got, err := reportDirs(t.Context(), test.text, "QM1")
+		if !slices.Equal(got, test.want) || (err == nil) != (test.want != nil) {
+			t.Errorf("%s: %q, %v, want %q", test.name, got, err, test.want)
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package plugins
+
+import (
+	"fmt"
+	"math"
+	"time"
+)
+
+// ChartKind is the type of a chart.
+type PictureKind /*rename:PictureKind:ChartKind*/ string
+
+// Chart kinds. For any other kind, a report lists the points.
+const (
+	// ChartSeries plots Values over time, with Limits as horizontal lines.
+	PictureSeries/*rename:PictureSeries:ChartSeries*/ PictureKind = "series"
+	// ChartWindow shows the log that a recovery would read, as Rows between From and To.
+	PictureWindow/*rename:PictureWindow:ChartWindow*/ PictureKind = "window"
+	// ChartTimeline shows a chain of log segments as Points and Marks. The host adds one
+	// for each queue manager in Plan.Decision.
+	PictureTimeline/*rename:PictureTimeline:ChartTimeline*/ PictureKind = "timeline"
+)
+
+// Limits on the charts of one plan. The host rejects a plan that exceeds them, because
+// the report must hold every chart.
+const (
+	MaxCharts     = 256
+	MaxChartItems = 4096 // total of values, limits, rows, spans, points and marks in one chart
+)
+
+// Chart is the data of a chart. Reports may omit charts, so a chart must only illustrate
+// the plan's objects and findings.
+type Picture /*rename:Picture:Chart*/ struct {
+	Kind  PictureKind
+	Title string
+
+	Unit   string         // series: "blocks", "%", "MB"
+	Values []PictureValue // series: in time order, forecasts last
+	Limits []PictureLimit
+
+	From, To time.Time // window: if zero, the range of the rows
+	Rows     []PictureRow
+
+	Points                              []PicturePoint // timeline: oldest first
+	Marks                               []PictureMark
+	Cut/*rename:Cut:FirstKept*/ int     // index of the oldest point that is kept; 0 if none is deleted
+	Hidden/*rename:Hidden:Omitted*/ int // number of points left out
+}
+
+// ChartValue is one value of a series. For a forecast, Value is the middle of the
+// interval from Low to High.
+type PictureValue /*rename:PictureValue:ChartValue*/ struct {
+	At        time.Time
+	Value     float64
+	Forecast  bool
+	Low, High float64
+}
+
+// ChartLimit is a horizontal line in a series, such as a threshold or a capacity.
+type PictureLimit /*rename:PictureLimit:ChartLimit*/ struct {
+	Name  string
+	Value float64
+}
+
+// ChartRow is one row of a window: a structure or a member's log. A row without spans
+// shows only its Text.
+type PictureRow /*rename:PictureRow:ChartRow*/ struct {
+	Kind  string // "structure" or "log"
+	Name  string
+	Spans []PictureSpan
+	Text  string // summary, such as "QMBK, logs of QMA1 and QMA2"
+}
+
+// ChartSpan is a time range within a row. A zero time is unknown, and the span then
+// extends to that edge of the window.
+type PictureSpan /*rename:PictureSpan:ChartSpan*/ struct {
+	From, To time.Time
+	State    SpanState
+	Text     string // label, such as a data set name
+}
+
+// SpanState classifies a [ChartSpan].
+type SpanState string
+
+// Span states.
+const (
+	SpanNeeded   SpanState = "needed"   // a recovery reads this part of the log
+	SpanImage    SpanState = "image"    // a backup was being written
+	SpanActive   SpanState = "active"   // log in active data sets
+	SpanArchive  SpanState = "archive"  // log in archive data sets
+	SpanExpiring SpanState = "expiring" // log that expires while it is still needed
+	SpanMissing  SpanState = "missing"  // log that was not found
+)
+
+// ChartPoint is a log segment in a timeline. At is the timestamp of its first entry as
+// the system wrote it. Verdict and State have the same values as for segments in a
+// report.
+type PicturePoint /*rename:PicturePoint:ChartPoint*/ struct{ Name, At, Verdict, State string }
+
+// ChartMark is a recovery point in a timeline, at time At in the segment with index
+// Point.
+type PictureMark /*rename:PictureMark:ChartMark*/ struct {
+	Kind  string
+	Point int
+	At    string
+}
+
+// ValidateCharts returns an error if charts exceed [MaxCharts] or [MaxChartItems], or
+// contain a value that is NaN or infinite.
+func CheckPictures /*rename:CheckPictures:ValidateCharts*/ (charts []Picture) error {
+	if len(charts) > MaxCharts {
+		return fmt.Errorf("%d charts exceed the limit of %d", len(charts), MaxCharts)
+	}
+	for i, p := range charts {
+		if err := p.validate(); err != nil {
+			return fmt.Errorf("chart %d: %w", i+1, err)
+		}
+	}
+	return nil
+}
+
+func (p Picture) validate() error {
+	items := len(p.Values) + len(p.Limits) + len(p.Rows) + len(p.Points) + len(p.Marks)
+	for _, row := range p.Rows {
+		items += len(row.Spans)
+	}
+	if items > MaxChartItems {
+		return fmt.Errorf("%d items exceed the limit of %d", items, MaxChartItems)
+	}
+	for _, v := range p.Values {
+		if !isFinite(v.Value) || !isFinite(v.Low) || !isFinite(v.High) {
+			return fmt.Errorf("the value at %s is not a finite number", v.At.Format(time.RFC3339))
+		}
+	}
+	for _, limit := range p.Limits {
+		if !isFinite(limit.Value) {
+			return fmt.Errorf("limit %q is not a finite number", limit.Name)
+		}
+	}
+	return nil
+}
+
+func isFinite(f float64) bool { return !math.IsNaN(f) && !math.IsInf(f, 0) }

@@ -1,0 +1,158 @@
+package conformance
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+func checkActions(e *checkRun) {
+	if !e.requireRequests() {
+		return
+	}
+	count := 0
+	e.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
+		count += len(plan.Actions)
+		for _, problem := range actionProblems(e.description, request, plan.Actions) {
+			e.failf("%s: %s", label(request), problem)
+		}
+	})
+	if count == 0 && len(e.problems) == 0 {
+		e.skipf("no plan had an action")
+		return
+	}
+	e.skipWithoutTranscript()
+}
+
+// actionProblems validates actions as a run does before it executes any.
+func actionProblems(d plugins.Description, request plugins.Request, actions []plugins.Action) (problems []string) {
+	earlier := make(map[string]bool, len(actions))
+	for _, a := range actions {
+		add := func(invalid bool, format string, args ...any) {
+			if invalid {
+				problems = append(problems, fmt.Sprintf("%s %q: ", a.Kind, a.ID)+fmt.Sprintf(format, args...))
+			}
+		}
+		add(a.ID == "", "it has no ID")
+		add(earlier[a.ID], "duplicate ID")
+		add(!slices.Contains(d.Actions, a.Kind), "the description does not declare this kind of action")
+		add(a.Within < 0, "its timeout %s is negative", a.Within)
+		add(a.Within > plugins.MostWithin, "its timeout %s exceeds the maximum of %s", a.Within, plugins.MostWithin)
+		add(a.QueueManager != "" && !inTarget(request.Target, a.QueueManager), "its queue manager %q is not the target", a.QueueManager)
+		add(a.Reason == "", "it has no reason to show to the operator")
+		for _, id := range a.After {
+			add(!earlier[id], "it depends on %q, which is not an earlier action", id)
+		}
+		reason := scopeProblem(request, a)
+		add(reason != "", "%s", reason)
+		earlier[a.ID] = true
+	}
+	return problems
+}
+
+// scopeProblem validates the command, segment and store of an action.
+func scopeProblem(request plugins.Request, a plugins.Action) string {
+	switch a.Kind {
+	case plugins.KindCommand:
+		return commandProblem(request.Target, a.Command)
+	case plugins.KindCustom:
+		if a.Command == (plugins.Command{}) {
+			return ""
+		}
+		return commandProblem(request.Target, a.Command)
+	case plugins.KindAlert:
+		if a.Command != (plugins.Command{}) {
+			return "an alert must not have a command"
+		}
+	case plugins.KindArchive, plugins.KindDelete, plugins.KindMarkArchived:
+		switch {
+		case a.Command != (plugins.Command{}):
+			return "it must not have a command; the host generates it"
+		case !inTarget(request.Target, a.Segment.QueueManager):
+			return fmt.Sprintf("its segment belongs to %q, which is not the target", a.Segment.QueueManager)
+		case a.Segment.Name == "":
+			return "it names no segment"
+		case a.Kind == plugins.KindArchive && a.Store != request.Store:
+			return fmt.Sprintf("it archives to store %q, but the task's store is %q", a.Store, request.Store)
+		}
+	}
+	return ""
+}
+
+// commandProblem returns why the host would refuse to send c, or "".
+func commandProblem(target mq.Target, c plugins.Command) string {
+	class, verb, err := classify.Classify(c.Language, c.Text)
+	switch {
+	case !inTarget(target, c.QueueManager):
+		return fmt.Sprintf("its command is for %q, which is not the target", c.QueueManager)
+	case err != nil:
+		return err.Error()
+	case class != classify.Change:
+		return fmt.Sprintf("%s is a %s command, but an action's command must be a change", verb, class)
+	}
+	return ""
+}
+
+func inTarget(target mq.Target, manager string) bool {
+	return manager == target.Name || target.Group && slices.Contains(target.Members, manager)
+}
+
+// unplannedAction returns an action that no plugin would plan: it has no command and
+// names nothing that exists.
+func (e *checkRun) unplannedAction(kind plugins.Kind) plugins.Action {
+	action := plugins.Action{
+		ID: "never-planned", Kind: kind, QueueManager: "QM1", Object: "/no/such/object",
+		Items: []string{"no-such-item"}, Reason: "Sent by a conformance check.",
+	}
+	if len(e.requests) > 0 {
+		action.QueueManager = e.requests[0].Target.Name
+	}
+	return action
+}
+
+func checkConfirm(e *checkRun) {
+	if !e.confirms {
+		e.skipf("the plugin does not implement Confirm")
+		return
+	}
+	e.withPlugin(StartOptions{}, func(instance Running) {
+		for _, kind := range e.description.Actions {
+			ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
+			result, err := instance.Confirm(ctx, e.unplannedAction(kind), e.querier(), Events{})
+			cancel()
+			e.expectNotDone(instance, fmt.Sprintf("an unplanned %s action", kind), result, err)
+		}
+	})
+}
+
+func checkPerform(e *checkRun) {
+	if !e.performs {
+		e.skipf("the plugin does not implement Perform")
+		return
+	}
+	e.withPlugin(StartOptions{}, func(instance Running) {
+		ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
+		defer cancel()
+		do := func(_ context.Context, c plugins.Command) (mq.Answer, error) {
+			e.failf("the plugin sends %q", c.Text)
+			return mq.Answer{}, &mq.NotAnswered{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}}
+		}
+		result, err := instance.Perform(ctx, e.unplannedAction(plugins.KindCustom), e.querier(), do, Events{})
+		e.expectNotDone(instance, "an unplanned custom action", result, err)
+	})
+}
+
+// expectNotDone requires an error, or the state failed or unknown, for an unplanned
+// action.
+func (e *checkRun) expectNotDone(instance Running, scenario string, result plugins.Result, err error) {
+	if bad := crashReason(instance, err); bad != "" {
+		e.failf("%s: %s", scenario, bad)
+	}
+	if err == nil && result.State != plugins.Failed && result.State != plugins.Unknown {
+		e.failf("%s is %s; expected an error, or the state failed or unknown", scenario, result.State)
+	}
+}

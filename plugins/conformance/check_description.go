@@ -1,0 +1,204 @@
+package conformance
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+func checkStart(e *checkRun) {
+	e.withPlugin(StartOptions{}, func(instance Running) {
+		e.suite.description, e.suite.started = instance.Describe(), true
+		e.suite.confirms, e.suite.performs = instance.Confirms(), instance.Performs()
+		e.suite.requests, e.suite.noRequestsReason = e.buildRequests()
+	})
+}
+
+var settingNamePattern = regexp.MustCompile(`^[a-z][a-z0-9_]{0,63}$`)
+
+func checkDescription(e *checkRun) {
+	d := e.description
+	if problem := plugins.CheckName(d.Name); problem != "" {
+		e.failf("name: %s", problem)
+	}
+	if slices.Contains(e.options.Taken, d.Name) {
+		e.failf("the name %q is reserved for a built-in plugin", d.Name)
+	}
+	if problem := plugins.CheckVersion(d.Version); problem != "" {
+		e.failf("version: %s", problem)
+	}
+	if problem := sentenceProblem(d.Doc); problem != "" {
+		e.failf("Description.Doc: %s", problem)
+	}
+	if len(d.Platforms) == 0 {
+		e.failf("no platform is declared, so no target matches")
+	}
+	checkList(e, "platform", d.Platforms, func(p mq.Platform) bool {
+		parsed, err := mq.ParsePlatform(string(p))
+		return err == nil && parsed == p
+	})
+	checkList(e, "language", d.Languages, mq.Language.Known)
+	checkList(e, "action", d.Actions, func(k plugins.Kind) bool { return slices.Contains(knownKinds, k) })
+	custom := slices.Contains(d.Actions, plugins.KindCustom)
+	if custom != e.performs {
+		e.failf("custom actions and Perform require each other (declares custom actions: %t, implements Perform: %t)", custom, e.performs)
+	}
+}
+
+var knownKinds = []plugins.Kind{
+	plugins.KindCommand, plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete, plugins.KindAlert, plugins.KindCustom,
+}
+
+// checkList reports unknown and duplicate values in a list of the description.
+func checkList[T ~string](e *checkRun, description string, list []T, known func(T) bool) {
+	for i, s := range list {
+		if !known(s) {
+			e.failf("%s %q is unknown", description, s)
+		}
+		if slices.Contains(list[:i], s) {
+			e.failf("%s %q is listed twice", description, s)
+		}
+	}
+}
+
+// sentenceProblem returns why text is not a one-line sentence, or "".
+func sentenceProblem(text string) string {
+	switch {
+	case strings.TrimSpace(text) == "":
+		return "it is empty"
+	case strings.ContainsAny(text, "\r\n"):
+		return fmt.Sprintf("%q is more than one line", text)
+	case !strings.HasSuffix(text, "."):
+		return fmt.Sprintf("%q does not end with a full stop", text)
+	}
+	return ""
+}
+
+func checkSchema(e *checkRun) {
+	s := e.description.Schema
+	if len(s.Fields) == 0 {
+		e.skipf("the plugin has no settings")
+		return
+	}
+	if problem := sentenceProblem(s.Doc); problem != "" {
+		e.failf("Schema.Doc: %s", problem)
+	}
+	for i, f := range s.Fields {
+		if !settingNamePattern.MatchString(f.Name) {
+			e.failf("setting %q: a name must start with a letter and contain only lower-case letters, digits and underscores", f.Name)
+		}
+		if slices.ContainsFunc(s.Fields[:i], func(g schema.Field) bool { return g.Name == f.Name }) {
+			e.failf("setting %s is declared twice", f.Name)
+		}
+		if problem := sentenceProblem(f.Doc); problem != "" {
+			e.failf("setting %s: Doc: %s", f.Name, problem)
+		}
+		for _, problem := range fieldProblems(f) {
+			e.failf("setting %s: %s", f.Name, problem)
+		}
+	}
+}
+
+// fieldProblems returns the inconsistencies in the declaration of a setting.
+func fieldProblems(f schema.Field) (problems []string) {
+	add := func(invalid bool, format string, args ...any) {
+		if invalid {
+			problems = append(problems, fmt.Sprintf(format, args...))
+		}
+	}
+	zero, known := zeroValue(f.Kind)
+	if !known {
+		return []string{fmt.Sprintf("unknown kind %d", f.Kind)}
+	}
+	bounded := f.Min != 0 || f.Max != 0
+	numeric := f.Kind == schema.Int || f.Kind == schema.Size || f.Kind == schema.Duration
+	add(bounded && !numeric, "a %s cannot have bounds", f.Kind)
+	add(f.Min > f.Max, "Min is greater than Max")
+	add(len(f.OneOf) > 0 && f.Kind != schema.String && f.Kind != schema.Strings, "OneOf applies only to strings")
+	add(f.Required && f.Default != nil, "it is required, so its default is never used")
+	add(f.Secret && f.Kind != schema.String, "only a string can be a secret")
+	add(f.Secret && f.Default != nil, "a secret must not have a default")
+	if f.Default != nil {
+		text := f.Check(f.Default)
+		add(text != "", "invalid default %v: %s", f.Default, text)
+		return problems
+	}
+	if !f.Required {
+		text := f.Check(zero)
+		add(text != "", "if omitted it is %v: %s; give it a default or make it required", zero, text)
+	}
+	return problems
+}
+
+func zeroValue(kind schema.Kind) (any, bool) {
+	switch kind {
+	case schema.String:
+		return "", true
+	case schema.Bool:
+		return false, true
+	case schema.Int, schema.Size:
+		return int64(0), true
+	case schema.Duration:
+		return time.Duration(0), true
+	case schema.Strings:
+		return []string(nil), true
+	default:
+		return nil, false
+	}
+}
+
+// invalidValues returns values that a setting must reject, keyed by description.
+func invalidValues(f schema.Field) map[string]any {
+	bad := map[string]any{"a value of another type": "no such thing"}
+	number := func(n int64) any {
+		if f.Kind == schema.Duration {
+			return time.Duration(n)
+		}
+		return n
+	}
+	switch f.Kind {
+	case schema.String:
+		bad["a value of another type"] = true
+		if len(f.OneOf) > 0 {
+			bad["a value that is not in OneOf"] = "no-such-word"
+		}
+	case schema.Strings:
+		if len(f.OneOf) > 0 {
+			bad["a value that is not in OneOf"] = []string{"no-such-word"}
+		}
+	case schema.Int, schema.Size, schema.Duration:
+		if f.Min == 0 && f.Max == 0 {
+			break
+		}
+		if f.Max < math.MaxInt64 {
+			bad["a value above its bounds"] = number(f.Max + 1)
+		}
+		if f.Min > math.MinInt64 {
+			bad["a value below its bounds"] = number(f.Min - 1)
+		}
+	}
+	if f.Required {
+		bad["omitting the required value"] = nil
+	}
+	return bad
+}
+
+// mentions reports whether text contains the name of a setting.
+func mentions(text, setting string) bool {
+	return regexp.MustCompile(`(^|[^a-z0-9_])` + regexp.QuoteMeta(setting) + `($|[^a-z0-9_])`).MatchString(text)
+}
+
+// settingOfPath returns the setting named by a diagnostic's path: name, name[2] or
+// config.name.
+func settingOfPath(path string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(path, "config."), "[")
+	return cmp.Or(name, path)
+}

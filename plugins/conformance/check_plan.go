@@ -1,0 +1,228 @@
+package conformance
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/serve/wire"
+)
+
+// querier returns a new player of the transcript, or noResponses.
+func (e *checkRun) querier() mq.Asker {
+	if e.options.Transcript == nil {
+		return noResponses
+	}
+	return e.options.Transcript.Player()
+}
+
+// querierFunc adapts a function to mq.Querier.
+type querierFunc func(context.Context, mq.Question) (mq.Answer, error)
+
+func (a querierFunc) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	return a(ctx, q)
+}
+
+var noResponses = querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
+})
+
+// plan calls Plan with the call timeout.
+func (e *checkRun) plan(instance Running, request plugins.Request, querier mq.Asker) (plugins.Plan, error) {
+	ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
+	defer cancel()
+	return instance.Plan(ctx, request, querier, Events{})
+}
+
+// crashReason describes a panic, timeout or exit. It returns "" for success or an
+// ordinary error.
+func crashReason(instance Running, err error) string {
+	remote := new(wire.Error)
+	switch {
+	case err == nil:
+		return ""
+	case errors.As(err, &remote) && remote.Panic:
+		return remote.Text
+	case errors.Is(err, context.DeadlineExceeded):
+		return "the call timed out"
+	case instance.Gone():
+		return fmt.Sprintf("the process exited: %v", err)
+	default:
+		return ""
+	}
+}
+
+// label identifies a request in messages.
+func label(r plugins.Request) string {
+	return fmt.Sprintf("%s, %s", r.Target, r.Promise.Strategy)
+}
+
+// forEachPlan plans each request and calls visit with the outcome.
+func (e *checkRun) forEachPlan(visit func(plugins.Request, plugins.Plan, error)) {
+	e.withPlugin(StartOptions{}, func(instance Running) {
+		for _, request := range e.requests {
+			plan, err := e.plan(instance, request, e.querier())
+			visit(request, plan, err)
+			if crashReason(instance, err) != "" {
+				return // repeating a timeout would be slow
+			}
+		}
+	})
+}
+
+func checkPlan(e *checkRun) {
+	if !e.requireRequests() {
+		return
+	}
+	if e.options.Transcript == nil {
+		e.skipf("there is no transcript to plan on")
+		return
+	}
+	e.forEachPlan(func(request plugins.Request, _ plugins.Plan, err error) {
+		if err != nil {
+			e.failf("%s: %v", label(request), err)
+		}
+	})
+}
+
+// The determinism check makes totalRounds rounds of concurrentPlans plans, spread over
+// several processes. That many are needed because a map with two keys changes its order
+// only one time in eight.
+const (
+	totalRounds     = 20
+	processes       = 4
+	concurrentPlans = 4
+)
+
+func checkDeterminism(e *checkRun) {
+	if !e.requireRequests() {
+		return
+	}
+	first := make([]encodedPlan, len(e.requests))
+	for range processes {
+		ok := e.withPlugin(StartOptions{}, func(instance Running) {
+			for range cmp.Or(e.options.Rounds, totalRounds/processes) {
+				for i, request := range e.requests {
+					if e.compareRound(instance, request, &first[i]); len(e.problems) > 0 {
+						return
+					}
+				}
+			}
+		})
+		if !ok || len(e.problems) > 0 {
+			return
+		}
+	}
+	if i := slices.IndexFunc(first, func(m encodedPlan) bool { return m.err == nil }); i < 0 {
+		e.skipf("no plan succeeded: %v", first[0].err)
+		return
+	}
+	e.skipWithoutTranscript()
+}
+
+// canonical encodes a plan as JSON, which sorts map keys.
+func canonical(plan plugins.Plan) ([]byte, error) { return json.MarshalIndent(plan, "", " ") }
+
+// encodedPlan is a plan in canonical form, or its error.
+type encodedPlan struct {
+	text []byte
+	err  error
+}
+
+// compareRound plans a request several times and compares each plan with the first. Error
+// messages need not be deterministic and are not compared.
+func (e *checkRun) compareRound(instance Running, request plugins.Request, first *encodedPlan) {
+	for _, plan := range e.planConcurrently(instance, request) {
+		if first.text == nil && first.err == nil {
+			*first = plan
+		}
+		switch {
+		case (first.err == nil) != (plan.err == nil):
+			e.failf("%s: planning fails intermittently: %v", label(request), cmp.Or(first.err, plan.err))
+			return
+		case !bytes.Equal(first.text, plan.text):
+			e.failf("%s: the plan differs when repeated: %s", label(request), firstDifference(first.text, plan.text))
+			return
+		}
+	}
+}
+
+func (e *checkRun) planConcurrently(instance Running, request plugins.Request) []encodedPlan {
+	list := make([]encodedPlan, concurrentPlans)
+	var group sync.WaitGroup
+	for i := range list {
+		group.Go(func() {
+			plan, err := e.plan(instance, request, e.querier())
+			if err == nil {
+				list[i].text, err = canonical(plan)
+			}
+			list[i].err = err
+		})
+	}
+	group.Wait()
+	return list
+}
+
+// firstDifference describes the first line that differs.
+func firstDifference(first, second []byte) string {
+	lines, others := strings.Split(string(first), "\n"), strings.Split(string(second), "\n")
+	for i, line := range lines {
+		if i < len(others) && others[i] != line {
+			return fmt.Sprintf("%s was %s", strings.TrimSpace(others[i]), strings.TrimSpace(line))
+		}
+	}
+	return "the length differs"
+}
+
+// findingCodePattern matches finding codes, which alerts and tickets use as keys.
+var findingCodePattern = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
+
+func checkFindings(e *checkRun) {
+	if !e.requireRequests() {
+		return
+	}
+	count := 0
+	e.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
+		for _, f := range allFindings(plan) {
+			count++
+			if !findingCodePattern.MatchString(string(f.Code)) {
+				e.failf("%s: finding code %q must be lower-case words joined by hyphens, such as queue-filling", label(request), f.Code)
+			}
+			if f.Severity > finding.Critical {
+				e.failf("%s: finding %s has invalid severity %d", label(request), f.Code, f.Severity)
+			}
+			if strings.TrimSpace(f.Text) == "" || strings.ContainsAny(f.Text, "\r\n") {
+				e.failf("%s: finding %s has text %q; it must be one non-empty line", label(request), f.Code, f.Text)
+			}
+		}
+		for _, o := range plan.Objects {
+			count++
+			if o.Kind == "" || o.Name == "" {
+				e.failf("%s: an object needs a kind and a name, but has %q and %q", label(request), o.Kind, o.Name)
+			}
+		}
+	})
+	if count == 0 && len(e.problems) == 0 {
+		e.skipf("no plan had a finding or an object")
+		return
+	}
+	e.skipWithoutTranscript()
+}
+
+func allFindings(plan plugins.Plan) []finding.Finding {
+	found := append(append([]finding.Finding(nil), plan.Findings...), plan.Decision.Findings...)
+	for _, m := range plan.Decision.Managers {
+		found = append(found, m.Inventory.Open...)
+	}
+	return found
+}

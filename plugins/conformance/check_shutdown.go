@@ -1,0 +1,163 @@
+package conformance
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// interrupter is a querier that interrupts a plan at a given query, either before or just
+// after the response.
+type interrupter struct {
+	querier mq.Asker
+	at      int  // number of the query, starting at 1
+	after   bool // respond first
+	cancel  func()
+	reached chan struct{} // closed at the interruption
+
+	mu            sync.Mutex
+	count         int
+	interruptedAt time.Time
+}
+
+func (c *interrupter) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	c.mu.Lock()
+	c.count++
+	isTarget := c.count == c.at
+	c.mu.Unlock()
+	if !isTarget {
+		return c.querier.Ask(ctx, q)
+	}
+	if c.after {
+		// Interrupt while the response is in flight.
+		time.AfterFunc(10*time.Millisecond, c.interrupt)
+		return c.querier.Ask(ctx, q)
+	}
+	c.interrupt()
+	<-ctx.Done()
+	return mq.Answer{}, ctx.Err()
+}
+
+func (c *interrupter) interrupt() {
+	c.interruptTime()
+	close(c.reached)
+	c.cancel()
+}
+
+// interruptTime returns the time of the interruption, recording the current time if there
+// has been none.
+func (c *interrupter) interruptTime() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.interruptedAt.IsZero() {
+		c.interruptedAt = time.Now()
+	}
+	return c.interruptedAt
+}
+
+// queryCount returns the number of queries that planning request takes.
+func (e *checkRun) queryCount(request plugins.Request) int {
+	l := &queryRecorder{querier: e.querier()}
+	e.withPlugin(StartOptions{}, func(instance Running) { _, _ = e.plan(instance, request, l) })
+	queries, _ := l.recorded()
+	return len(queries)
+}
+
+func checkDeadline(e *checkRun) {
+	if !e.requireRequests() {
+		return
+	}
+	request := e.requests[0]
+	last := e.queryCount(request)
+	if last == 0 {
+		e.skipf("the plugin sent no query at which to cancel it")
+		return
+	}
+	points := []interrupter{{at: 1}, {at: 1, after: true}, {at: last}, {at: last, after: true}}
+	for i := range points {
+		if e.cancelPlan(request, &points[i]); len(e.problems) > 0 {
+			return
+		}
+	}
+	e.skipWithoutTranscript()
+}
+
+// cancelPlan cancels a plan at a query. The call can return while the plugin's code is
+// still running, so it also measures Stop, which waits for that code.
+func (e *checkRun) cancelPlan(request plugins.Request, c *interrupter) {
+	instance, err := e.subject.Start(e.ctx, StartOptions{})
+	if err != nil {
+		e.failf("%v", err)
+		return
+	}
+	ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
+	defer cancel()
+	c.querier, c.cancel, c.reached = e.querier(), cancel, make(chan struct{})
+	_, err = instance.Plan(ctx, request, c, Events{})
+	cancelledAt := c.interruptTime()
+	where := map[bool]string{false: "at", true: "after"}[c.after]
+	if elapsed, late := exceedsStopTimeout(cancelledAt); late {
+		e.failf("cancelled %s query %d, the call returned after %s", where, c.at, elapsed)
+	}
+	if bad := crashReason(instance, err); bad != "" && !errors.Is(err, context.DeadlineExceeded) {
+		e.failf("cancelled %s query %d: %s", where, c.at, bad)
+	}
+	err = instance.Stop()
+	if elapsed, late := exceedsStopTimeout(cancelledAt); late || err != nil {
+		e.failf("cancelled %s query %d, the plugin was still running %s later", where, c.at, elapsed)
+	}
+}
+
+func checkStop(e *checkRun) {
+	e.expectPromptStop("while idle", func(Running) func() { return func() {} })
+	if len(e.requests) == 0 || len(e.problems) > 0 {
+		return
+	}
+	e.expectPromptStop("in the middle of a plan", func(instance Running) func() {
+		ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
+		c := &interrupter{querier: e.querier(), at: 1, cancel: func() {}, reached: make(chan struct{})}
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			_, _ = instance.Plan(ctx, e.requests[0], c, Events{}) // expected to fail
+		}()
+		select {
+		case <-c.reached:
+		case <-ended: // the plugin sends no query
+		}
+		return func() {
+			cancel()
+			<-ended
+		}
+	})
+}
+
+// expectPromptStop starts the plugin, calls begin and requires Stop to succeed in time.
+func (e *checkRun) expectPromptStop(when string, begin func(Running) (end func())) {
+	instance, err := e.subject.Start(e.ctx, StartOptions{})
+	if err != nil {
+		e.failf("%v", err)
+		return
+	}
+	end := begin(instance)
+	start := time.Now()
+	err = instance.Stop()
+	elapsed, late := exceedsStopTimeout(start)
+	end()
+	switch {
+	case err != nil:
+		e.failf("stopping the plugin %s: %v", when, err)
+	case late:
+		e.failf("stopping the plugin %s took %s", when, elapsed)
+	}
+}
+
+// exceedsStopTimeout returns the time since start and whether it reaches StopTimeout.
+func exceedsStopTimeout(start time.Time) (time.Duration, bool) {
+	elapsed := time.Since(start)
+	return elapsed.Round(time.Millisecond), elapsed >= EndLimit
+}

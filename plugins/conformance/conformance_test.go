@@ -1,0 +1,229 @@
+package conformance
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// No check may be skipped for the sample plugin.
+func TestGoodPluginPasses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		verdicts := Try(t.Context(), InMemory(sample{}, io.Discard), Options{Transcript: sampleScript(t), Tree: t.TempDir()})
+		if len(verdicts) != len(Checks()) {
+			t.Errorf("%d verdicts of %d checks", len(verdicts), len(Checks()))
+		}
+		for _, v := range verdicts {
+			if v.State != Passed {
+				t.Errorf("%s: %s %q %s", v.Check, v.State, v.Problems, v.Why)
+			}
+		}
+	})
+}
+
+// Every check must fail, with a useful message, for at least one faulty plugin.
+func TestFaultyPluginsFail(t *testing.T) {
+	tree := t.TempDir()
+	if err := os.WriteFile(filepath.Join(tree, "old"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	covered := map[string]bool{}
+	for _, b := range faultyPlugins(tree) {
+		covered[b.check] = true
+		t.Run(b.check+"/"+b.name, func(t *testing.T) {
+			i := slices.IndexFunc(Checks(), func(c Check) bool { return c.Name == b.check })
+			if i < 0 {
+				t.Fatal("unknown check")
+			}
+			s := &suite{subject: InMemory(b.plugin, io.Discard), options: Options{
+				Transcript: sampleScript(t), Taken: []string{"journal"}, Tree: tree, Store: "vault", Limit: 10 * time.Second,
+			}}
+			if b.name == "hangs" {
+				s.options.Limit = 500 * time.Millisecond
+			}
+			synctest.Test(t, func(t *testing.T) {
+				verdict := s.runCheck(t.Context(), Checks()[0])
+				if b.check != "start" {
+					verdict = s.runCheck(t.Context(), Checks()[i])
+				}
+				if verdict.State != Failed || !strings.Contains(strings.Join(verdict.Problems, "\n"), b.want) {
+					t.Errorf("%s %q %s, want it to fail with %q", verdict.State, verdict.Problems, verdict.Why, b.want)
+				}
+				time.Sleep(time.Minute) // fake time: let sleeping plugins return
+			})
+		})
+	}
+	for _, check := range Checks() {
+		if !covered[check.Name] {
+			t.Errorf("no plugin fails the check %s", check.Name)
+		}
+	}
+}
+
+// A check with nothing to examine is skipped with a reason, not passed.
+func TestSkipReasons(t *testing.T) {
+	verdicts := Try(t.Context(), InMemory(minimalPlugin{}, io.Discard), Options{})
+	skipped := map[string]string{}
+	for _, v := range verdicts {
+		if v.State == Failed {
+			t.Errorf("%s: %q", v.Check, v.Problems)
+		}
+		if v.State == Skipped {
+			skipped[v.Check] = v.Why
+		}
+	}
+	for check, reason := range map[string]string{
+		"plan": "no transcript", "schema": "no settings", "questions": "sent no query", "actions": "no plan had an action",
+		"confirm": "does not implement Confirm", "perform": "does not implement Perform", "tree": "no directory", "findings": "no plan had a finding",
+	} {
+		if !strings.Contains(skipped[check], reason) {
+			t.Errorf("%s is skipped for %q, want %q", check, skipped[check], reason)
+		}
+	}
+	broken := Try(t.Context(), InMemory(sample{describe: func(*plugins.Description) { panic("no") }}, io.Discard), Options{})
+	for _, v := range broken[1:] {
+		if v.State != Skipped || v.Why != "the plugin did not start" {
+			t.Errorf("%s of a plugin that does not start: %s, %s", v.Check, v.State, v.Why)
+		}
+	}
+}
+
+// Checks that depend on responses are skipped without a transcript. With one, they detect
+// a plan that depends on map order.
+func TestChecksThatNeedTranscript(t *testing.T) {
+	b := planFaults("")[slices.IndexFunc(planFaults(""), func(b faultyPlugin) bool { return b.name == "map of two" })]
+	ignoresErrors := sample{onQueryError: func(error) error { return nil }}
+	only := []string{"determinism", "questions", "one-answer-missing", "findings", "actions", "deadline"}
+	const noTranscript = "there is no transcript, so no query got a response"
+	for name, test := range map[string]struct {
+		plugin  plugins.Plugin
+		reasons map[string]string // by check; the default is noTranscript
+	}{
+		"fails without responses": {b.plugin, map[string]string{
+			"determinism": "no plan succeeded: not answered", "findings": "no plan had a finding", "actions": "no plan had an action",
+		}},
+		"ignores query errors": {ignoresErrors, map[string]string{"findings": "no plan had a finding"}},
+	} {
+		for _, v := range Try(t.Context(), InMemory(test.plugin, io.Discard), Options{Only: only})[1:] {
+			if reason := cmp.Or(test.reasons[v.Check], noTranscript); v.State != Skipped || !strings.Contains(v.Why, reason) {
+				t.Errorf("%s, no transcript: %s %s %q %q, want it skipped: %s", name, v.Check, v.State, v.Problems, v.Why, reason)
+			}
+		}
+	}
+	for _, v := range Try(t.Context(), InMemory(b.plugin, io.Discard), Options{Transcript: sampleScript(t), Only: only})[1:] {
+		if want := map[bool]State{true: Failed, false: Passed}[v.Check == "determinism"]; v.State != want {
+			t.Errorf("with a transcript: %s %s %q %q", v.Check, v.State, v.Problems, v.Why)
+		}
+	}
+}
+
+type minimalPlugin struct{}
+
+func (minimalPlugin) Describe() plugins.Description {
+	d := sample{}.Describe()
+	d.Actions, d.Schema.Fields = nil, nil
+	return d
+}
+
+func (minimalPlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
+	return plugins.Plan{}, nil
+}
+
+// A plugin that does not use the SDK might not validate its settings.
+func TestUnvalidatedSettingsAreDetected(t *testing.T) {
+	for want, plan := range map[string]func() error{
+		"setting percent: a value above its bounds is accepted":                                 func() error { return nil },
+		"setting tone: a value that is not in OneOf is rejected without naming the setting: no": func() error { return errors.New("no") },
+	} {
+		s := &suite{subject: unvalidatedSubject{plan}, options: Options{Transcript: sampleScript(t), Limit: time.Second}}
+		s.runCheck(t.Context(), Checks()[0])
+		verdict := s.runCheck(t.Context(), Checks()[3])
+		if verdict.Check != "configuration" || verdict.State != Failed || !slices.Contains(verdict.Problems, want) {
+			t.Errorf("%s is %s %q, want %q", verdict.Check, verdict.State, verdict.Problems, want)
+		}
+	}
+}
+
+// unvalidatedSubject is a subject whose Plan ignores the settings.
+type unvalidatedSubject struct{ plan func() error }
+
+func (c unvalidatedSubject) Start(ctx context.Context, options StartOptions) (Running, error) {
+	instance, err := InMemory(withoutChecker{sample{}}, io.Discard).Start(ctx, options)
+	return unvalidatedInstance{instance, c.plan}, err
+}
+
+// withoutChecker hides a plugin's Check method.
+type withoutChecker struct{ plugins.Plugin }
+
+type unvalidatedInstance struct {
+	Running
+	plan func() error
+}
+
+func (c unvalidatedInstance) Performs() bool { return true } // like sample
+
+func (c unvalidatedInstance) Plan(context.Context, plugins.Request, mq.Asker, Events) (plugins.Plan, error) {
+	return plugins.Plan{}, c.plan()
+}
+
+func TestCanonicalSortsMaps(t *testing.T) {
+	attrs := map[string]string{}
+	for _, name := range strings.Split("abcdefghijklmnop", "") {
+		attrs[name] = name
+	}
+	first, err := canonical(plugins.Plan{Objects: []plugins.Object{{Facts: attrs}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 50 {
+		if repeated, err := canonical(plugins.Plan{Objects: []plugins.Object{{Facts: maps.Clone(attrs)}}}); err != nil || !bytes.Equal(first, repeated) {
+			t.Fatalf("%s\n%s", first, repeated)
+		}
+	}
+}
+
+func TestTreeDiff(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) {
+		t.Helper()
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("same", "a")
+	write("changed", "a")
+	write("gone", "a")
+	before, err := ReadTree(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write("changed", "b")
+	write("new", "")
+	if err := os.Remove(filepath.Join(dir, "gone")); err != nil {
+		t.Fatal(err)
+	}
+	after, err := ReadTree(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := before.Diff(after)
+	if len(got) != 3 || !strings.HasPrefix(got[0], "changed: was ") || got[1] != "gone: removed" || got[2] != "new: added" {
+		t.Errorf("%q", got)
+	}
+	if same := before.Diff(before); same != nil {
+		t.Errorf("diff with itself: %q", same)
+	}
+}

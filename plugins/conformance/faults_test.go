@@ -1,0 +1,325 @@
+package conformance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// sample is a plugin that passes every check. Its fields inject faults.
+type sample struct {
+	describe     func(*plugins.Description)
+	plan         func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error
+	check        func(plugins.Request) []plugins.Complaint
+	confirm      func(plugins.Action) (plugins.Result, error)
+	perform      func(context.Context, plugins.Action, plugins.Hands) (plugins.Result, error)
+	onQueryError func(err error) error // replaces the error of a query
+}
+
+func (s sample) Describe() plugins.Description {
+	d := plugins.Description{
+		Name: "sample", Version: "1.0.0", Doc: "Tells how deep queues are.",
+		Platforms: []mq.Platform{mq.Multiplatforms},
+		Languages: []mq.Language{mq.MQSC},
+		Actions:   []plugins.Kind{plugins.KindAlert, plugins.KindCommand, plugins.KindCustom},
+		Schema: schema.Schema{Doc: "When a depth is a finding.", Fields: []schema.Field{
+			{Name: "percent", Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: "From which depth on."},
+			{Name: "tone", Kind: schema.String, Default: "soft", OneOf: []string{"soft", "loud"}, Doc: "How it is said."},
+			{Name: "every", Kind: schema.Duration, Doc: "How often."},
+			{Name: "queues", Kind: schema.Strings, Doc: "Which queues."},
+			{Name: "quiet", Kind: schema.Bool, Doc: "Whether nothing is said."},
+		}},
+	}
+	if s.describe != nil {
+		s.describe(&d)
+	}
+	return d
+}
+
+func (s sample) Check(_ context.Context, request plugins.Request) []plugins.Complaint {
+	if s.check != nil {
+		return s.check(request)
+	}
+	return nil
+}
+
+func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+	var plan plugins.Plan
+	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"} {
+		response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
+		if err != nil && s.onQueryError != nil {
+			err = s.onQueryError(err)
+		}
+		if err != nil {
+			return plan, err
+		}
+		if err := addQueues(&plan, response.Body); err != nil {
+			return plan, err
+		}
+	}
+	plan.Actions = []plugins.Action{
+		{ID: "1", Kind: plugins.KindAlert, Object: "Q1", Reason: "It is deep."},
+		{ID: "2", Kind: plugins.KindCommand, QueueManager: request.Target.Name, Object: "Q1", After: []string{"1"}, Reason: "It is deep.",
+			Command: plugins.Command{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "ALTER QLOCAL(Q1) MAXDEPTH(10)"}},
+	}
+	if s.plan != nil {
+		if err := s.plan(ctx, request, host, &plan); err != nil {
+			return plan, err
+		}
+	}
+	return plan, ctx.Err()
+}
+
+func addQueues(plan *plugins.Plan, body []byte) error {
+	response, err := mqsc.ParseAnswer(body)
+	if err != nil {
+		return err
+	}
+	for _, object := range response.Objects {
+		name, ok := object.Get("QUEUE")
+		if !ok {
+			continue
+		}
+		depth, _ := object.Get("CURDEPTH")
+		plan.Objects = append(plan.Objects, plugins.Object{Kind: "queue", Name: name, Facts: map[string]string{"depth": depth}})
+		plan.Findings = append(plan.Findings, finding.Finding{Severity: finding.Warning, Code: "queue-deep", Text: name + " has " + depth + "."})
+	}
+	return nil
+}
+
+func (s sample) Confirm(_ context.Context, action plugins.Action, _ plugins.Host) (plugins.Result, error) {
+	if s.confirm != nil {
+		return s.confirm(action)
+	}
+	return plugins.Result{}, fmt.Errorf("%s is no action of this plugin", action.ID)
+}
+
+func (s sample) Perform(ctx context.Context, action plugins.Action, executor plugins.Hands) (plugins.Result, error) {
+	if s.perform != nil {
+		return s.perform(ctx, action, executor)
+	}
+	return plugins.Result{}, fmt.Errorf("%s is no action of this plugin", action.ID)
+}
+
+const sampleTranscript = `
+>>> CLOCK 2026-05-28T02:00:00+02:00
+>>> QMGR QM1 multiplatforms
+>>> MQSC QM1: DISPLAY QMSTATUS
+QMNAME(QM1)  STATUS(RUNNING)
+>>> MQSC QM1: DISPLAY QSTATUS
+AMQ8450I: Display queue status details.
+   QUEUE(Q1)  TYPE(QUEUE)  CURDEPTH(5)
+AMQ8450I: Display queue status details.
+   QUEUE(Q2)  TYPE(QUEUE)  CURDEPTH(6)
+`
+
+func sampleScript(t *testing.T) *transcript.Transcript {
+	t.Helper()
+	script, err := transcript.Parse("sample.mqt", strings.NewReader(sampleTranscript), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return script
+}
+
+func withPlanHook(modify func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error) sample {
+	return sample{plan: modify}
+}
+
+func withPlan(modify func(*plugins.Plan)) sample {
+	return withPlanHook(func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
+		modify(plan)
+		return nil
+	})
+}
+
+func withDescription(modify func(*plugins.Description)) sample { return sample{describe: modify} }
+
+func withField(modify func(*schema.Field)) sample {
+	return withDescription(func(d *plugins.Description) { modify(&d.Schema.Fields[0]) })
+}
+
+// faultyPlugin is a plugin that must fail one check.
+type faultyPlugin struct {
+	check, name string
+	plugin      plugins.Plugin
+	want        string // substring of the reported problem
+}
+
+func faultyPlugins(tree string) []faultyPlugin {
+	return slices.Concat(descriptionFaults(), planFaults(tree), queryFaults(), actionFaults(), shutdownFaults())
+}
+
+func descriptionFaults() []faultyPlugin {
+	return []faultyPlugin{
+		{"start", "panics", withDescription(func(*plugins.Description) { panic("who am I") }), "who am I"},
+		{"start", "default of an unsupported type", withField(func(f *schema.Field) { f.Default = 80 }), "default of setting percent"},
+		{"description", "name", withDescription(func(d *plugins.Description) { d.Name = "Sample One" }), "lower-case"},
+		{"description", "taken", withDescription(func(d *plugins.Description) { d.Name = "journal" }), "reserved for a built-in plugin"},
+		{"description", "version", withDescription(func(d *plugins.Description) { d.Version = "" }), "version"},
+		{"description", "doc", withDescription(func(d *plugins.Description) { d.Doc = "" }), "it is empty"},
+		{"description", "doc of two lines", withDescription(func(d *plugins.Description) { d.Doc = "One.\nTwo." }), "more than one line"},
+		{"description", "no platform", withDescription(func(d *plugins.Description) { d.Platforms = nil }), "no platform"},
+		{"description", "platform", withDescription(func(d *plugins.Description) { d.Platforms = []mq.Platform{"tandem"} }), `"tandem" is unknown`},
+		{"description", "language", withDescription(func(d *plugins.Description) { d.Languages = append(d.Languages, "COBOL") }), `"COBOL" is unknown`},
+		{"description", "language twice", withDescription(func(d *plugins.Description) { d.Languages = append(d.Languages, mq.MQSC) }), "listed twice"},
+		{"description", "action", withDescription(func(d *plugins.Description) { d.Actions = append(d.Actions, "reboot") }), `"reboot" is unknown`},
+		{"description", "Perform without custom actions", withDescription(func(d *plugins.Description) { d.Actions = d.Actions[:2] }), "custom actions: false"},
+		{"schema", "no doc", withDescription(func(d *plugins.Description) { d.Schema.Doc = "" }), "Schema.Doc"},
+		{"schema", "name", withField(func(f *schema.Field) { f.Name = "Per-Cent" }), "lower-case"},
+		{"schema", "twice", withField(func(f *schema.Field) { f.Name = "tone" }), "declared twice"},
+		{"schema", "field without doc", withField(func(f *schema.Field) { f.Doc = "" }), "setting percent: Doc"},
+		{"schema", "kind", withField(func(f *schema.Field) { *f = schema.Field{Name: "percent", Doc: "None.", Kind: 77} }), "kind 77"},
+		{"schema", "default of another kind", withField(func(f *schema.Field) { f.Default = "80" }), "must be a number"},
+		{"schema", "default outside", withField(func(f *schema.Field) { f.Default = int64(101) }), "not between"},
+		{"schema", "zero value outside", withField(func(f *schema.Field) { f.Default = nil }), "give it a default"},
+		{"schema", "bounds", withField(func(f *schema.Field) { f.Min, f.Max = 90, 10 }), "Min is greater than Max"},
+		{"schema", "default and required", withField(func(f *schema.Field) { f.Required = true }), "never used"},
+		{"schema", "secret number", withField(func(f *schema.Field) { f.Secret = true }), "only a string"},
+		{"configuration", "refuses all", sample{check: func(plugins.Request) []plugins.Complaint {
+			return []plugins.Complaint{{Path: "config.tone", Text: "is wrong"}}
+		}}, "config.tone: is wrong"},
+		{"configuration", "unknown path", sample{check: func(plugins.Request) []plugins.Complaint {
+			return []plugins.Complaint{{Path: "config.pitch", Text: "is wrong"}}
+		}}, "neither a setting"},
+		{"configuration", "empty text", sample{check: func(plugins.Request) []plugins.Complaint { return []plugins.Complaint{{Path: "tone"}} }}, "has no text"},
+		{"configuration", "panics", sample{check: func(plugins.Request) []plugins.Complaint { panic("settings") }}, "panic in Check"},
+		{"configuration", "required", withField(func(f *schema.Field) { f.Required, f.Default = true, nil }), "percent: must be set"},
+	}
+}
+
+func planFaults(tree string) []faultyPlugin {
+	count := 0
+	var flips atomic.Int64
+	return []faultyPlugin{
+		{"plan", "fails", withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
+			return errors.New("not today")
+		}), "not today"},
+		{"plan", "panics", withPlan(func(plan *plugins.Plan) { plan.Objects[99].Name = "x" }), "panic in Plan"},
+		{"plan", "hangs", withPlanHook(func(ctx context.Context, _ plugins.Request, _ plugins.Host, _ *plugins.Plan) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}), "deadline exceeded"},
+		{"plan", "undescribed action", withPlan(func(plan *plugins.Plan) { plan.Actions[0].Kind = plugins.KindDelete }), `of kind "delete"`},
+		{"determinism", "map of two", withPlan(func(plan *plugins.Plan) {
+			objects := map[string]plugins.Object{}
+			for _, o := range plan.Objects {
+				objects[o.Name] = o
+			}
+			plan.Objects = nil
+			for _, o := range objects {
+				plan.Objects = append(plan.Objects, o)
+			}
+		}), "differs when repeated"},
+		{"determinism", "clock", withPlan(func(plan *plugins.Plan) {
+			time.Sleep(time.Millisecond) // advance the fake clock
+			plan.Objects[0].Reason = time.Now().String()
+		}), `"Reason"`},
+		{"determinism", "state", withPlanHook(func(_ context.Context, r plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
+			stateLock <- struct{}{}
+			defer func() { <-stateLock }()
+			count++
+			plan.Objects[0].Owner = fmt.Sprint(count > 50)
+			return nil
+		}), `"Owner": "true"`},
+		{"determinism", "fails intermittently", withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
+			if flips.Add(1)%7 == 0 {
+				return errors.New("the seventh")
+			}
+			return nil
+		}), "fails intermittently: the seventh"},
+		{"findings", "invalid code", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Code = "Queue deep" }), "joined by hyphens"},
+		{"findings", "severity", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Severity = 9 }), "severity"},
+		{"findings", "no text", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Text = "" }), "non-empty"},
+		{"findings", "nameless object", withPlan(func(plan *plugins.Plan) { plan.Objects[0].Name = "" }), "an object"},
+		{"standard-output", "prints", withPlan(func(*plugins.Plan) { fmt.Println("got here") }), `"got here"`},
+		{"tree", "writes", withPlan(func(*plugins.Plan) { _ = os.WriteFile(tree+"/new", nil, 0o600) }), "new: added"},
+		{"tree", "changes", withPlan(func(*plugins.Plan) { _ = os.WriteFile(tree+"/old", []byte(time.Now().String()), 0o600) }), "old: was"},
+	}
+}
+
+// stateLock guards the state that a faulty plugin keeps between plans.
+var stateLock = make(chan struct{}, 1)
+
+func withQuery(language mq.Language, text string) sample {
+	return withPlanHook(func(ctx context.Context, r plugins.Request, host plugins.Host, _ *plugins.Plan) error {
+		_, _ = host.Ask(ctx, mq.Question{Language: language, QueueManager: r.Target.Name, Text: text}) // expected to be refused
+		return nil
+	})
+}
+
+func queryFaults() []faultyPlugin {
+	swallow := func(error) error { return nil }
+	return []faultyPlugin{
+		{"questions", "change", withQuery(mq.MQSC, "ALTER QLOCAL(Q1) PUT(DISABLED)"), "a change command is not allowed as a query"},
+		{"questions", "second command", withQuery(mq.MQSC, "DISPLAY QLOCAL(Q1)\nDELETE QLOCAL(Q1)"), "refused"},
+		{"questions", "language", withQuery(mq.CTL, "dspmq"), "does not declare the query language CTL"},
+		{"no-answers", "acts without data", sample{onQueryError: swallow}, "without any data"},
+		{"no-answers", "reports nothing", sample{onQueryError: swallow, plan: func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
+			plan.Actions = nil
+			return nil
+		}}, "would look healthy"},
+		{"no-answers", "panics", sample{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: not answered"},
+		{"no-answers", "hangs", sample{onQueryError: func(error) error {
+			time.Sleep(700 * time.Millisecond)
+			return nil
+		}}, "the call timed out"},
+		{"one-answer-missing", "panics", sample{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: failed"},
+	}
+}
+
+func actionFaults() []faultyPlugin {
+	withAction := func(modify func(*plugins.Action)) sample {
+		return withPlan(func(plan *plugins.Plan) { modify(&plan.Actions[1]) })
+	}
+	done := func(plugins.Action) (plugins.Result, error) { return plugins.Result{State: plugins.Done}, nil }
+	return []faultyPlugin{
+		{"actions", "no identifier", withAction(func(a *plugins.Action) { a.ID = "" }), "has no ID"},
+		{"actions", "identifier twice", withAction(func(a *plugins.Action) { a.ID = "1" }), "duplicate ID"},
+		{"actions", "later", withAction(func(a *plugins.Action) { a.After = []string{"3"} }), "not an earlier action"},
+		{"actions", "itself", withAction(func(a *plugins.Action) { a.After = []string{"2"} }), "not an earlier action"},
+		{"actions", "negative timeout", withAction(func(a *plugins.Action) { a.Within = -1 }), "is negative"},
+		{"actions", "more than a day", withAction(func(a *plugins.Action) { a.Within = plugins.MostWithin + 1 }), "exceeds the maximum"},
+		{"actions", "another queue manager", withAction(func(a *plugins.Action) { a.QueueManager = "QM2" }), "its queue manager"},
+		{"actions", "alert with a command", withAction(func(a *plugins.Action) { a.Kind = plugins.KindAlert }), "must not have a command"},
+		{"actions", "no reason", withAction(func(a *plugins.Action) { a.Reason = "" }), "no reason"},
+		{"actions", "display", withAction(func(a *plugins.Action) { a.Command.Text = "DISPLAY QLOCAL(Q1)" }), "must be a change"},
+		{"actions", "nonsense", withAction(func(a *plugins.Action) { a.Command.Text = "please" }), "PLEASE"},
+		{"actions", "command for another queue manager", withAction(func(a *plugins.Action) { a.Command.QueueManager = "QM2" }), "not the target"},
+		{"confirm", "anything is done", sample{confirm: done}, "is done"},
+		{"confirm", "panics", sample{confirm: func(a plugins.Action) (plugins.Result, error) { panic(a.ID) }}, "panic in Confirm"},
+		{"perform", "anything is done", sample{perform: func(_ context.Context, a plugins.Action, _ plugins.Hands) (plugins.Result, error) {
+			return plugins.Result{State: plugins.Done}, nil
+		}}, "is done"},
+		{"perform", "panics", sample{perform: func(_ context.Context, a plugins.Action, _ plugins.Hands) (plugins.Result, error) { panic(a.ID) }}, "panic in Perform"},
+	}
+}
+
+func shutdownFaults() []faultyPlugin {
+	sleepy := withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
+		time.Sleep(EndLimit + 300*time.Millisecond)
+		return nil
+	})
+	ignoresContext := sample{onQueryError: func(err error) error {
+		time.Sleep(EndLimit + 300*time.Millisecond)
+		return err
+	}}
+	return []faultyPlugin{
+		{"deadline", "sleeps", sleepy, "was still running"},
+		{"deadline", "ignores its context", ignoresContext, "was still running"},
+		{"stop", "ignores its context", ignoresContext, "in the middle of a plan"},
+	}
+}

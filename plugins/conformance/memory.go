@@ -1,0 +1,376 @@
+package conformance
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/serve"
+	"github.com/mqhk/mqhk/plugins/serve/wire"
+)
+
+// InMemory returns a subject that serves p in the current process. Panic stacks and log
+// records outside a call are written to stderr.
+func InMemory(p plugins.Plugin, stderr io.Writer) Subject { return memorySubject{p, stderr} }
+
+type memorySubject struct {
+	plugin plugins.Plugin
+	stderr io.Writer
+}
+
+// Start serves the plugin and reads its description.
+func (s memorySubject) Start(ctx context.Context, options StartOptions) (Running, error) {
+	memory, err := serve.NewInMemory(s.plugin, s.stderr)
+	if err != nil {
+		return nil, err
+	}
+	m := &memoryInstance{memory: memory, stopCapture: func() error { return nil }}
+	if options.Stdout != nil {
+		if m.stopCapture, err = captureStdout(options.Stdout); err != nil {
+			_ = memory.Stop(EndLimit)
+			return nil, err
+		}
+	}
+	if err := m.describe(ctx); err != nil {
+		_ = m.Stop()
+		return nil, err
+	}
+	return m, nil
+}
+
+// memoryInstance is the host's side of an in-memory plugin.
+type memoryInstance struct {
+	memory      *serve.InMemory
+	stopCapture func() error // restores os.Stdout
+	description plugins.Description
+	reply       *wire.DescribeReply
+}
+
+func (m *memoryInstance) describe(ctx context.Context) (err error) {
+	if m.reply, err = m.memory.Client.Describe(ctx, &wire.DescribeRequest{}); err != nil {
+		return fmt.Errorf("requesting the description: %w", err)
+	}
+	if m.description, err = wire.DecodeDescription(m.reply); err != nil {
+		return fmt.Errorf("decoding the description: %w", err)
+	}
+	return nil
+}
+
+func (m *memoryInstance) Describe() plugins.Description { return m.description }
+func (m *memoryInstance) Confirms() bool                { return m.reply.GetHasConfirm() }
+func (m *memoryInstance) Performs() bool                { return m.reply.GetHasPerform() }
+
+// HasExited returns false: the plugin cannot exit without ending this process.
+func (m *memoryInstance) Gone() bool { return false }
+
+// Stop cancels running calls and waits for them.
+func (m *memoryInstance) Stop() error {
+	err := m.memory.Stop(EndLimit)
+	if captureErr := m.stopCapture(); err == nil {
+		err = captureErr
+	}
+	return err
+}
+
+func (m *memoryInstance) Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error) {
+	if !m.reply.GetHasCheck() {
+		return nil, nil
+	}
+	message, err := wire.EncodeRequest(request)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := m.memory.Client.Check(ctx, &wire.CheckRequest{Request: message})
+	if err != nil {
+		return nil, streamError(ctx, err)
+	}
+	return wire.DecodeDiagnostics(reply), nil
+}
+
+// captureStdout passes each line written to os.Stdout to emit until stop is called.
+func captureStdout(emit func(string)) (stop func() error, err error) {
+	read, write, err := os.Pipe()
+	if err != nil {
+		return nil, fmt.Errorf("capturing standard output: %w", err)
+	}
+	stdout := os.Stdout
+	os.Stdout = write
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		lines := bufio.NewScanner(read)
+		for lines.Scan() {
+			emit(lines.Text())
+		}
+		_, _ = io.Copy(io.Discard, read) // after an overlong line, keep the writer from blocking
+	}()
+	return func() error {
+		os.Stdout = stdout
+		err := write.Close()
+		<-done
+		_ = read.Close()
+		return err
+	}, nil
+}
+
+// stream is the host's end of one call.
+type stream interface {
+	Send(*wire.FromHost) error
+	Recv() (*wire.FromPlugin, error)
+}
+
+// call is one streaming call to an in-memory plugin. Like the real host, it refuses
+// queries that are not display commands or use an undeclared language.
+type call struct {
+	description plugins.Description
+	querier     mq.Asker
+	events      Events
+	do          Do
+	command     plugins.Command
+
+	stream  stream
+	sendMu  sync.Mutex
+	workers sync.WaitGroup
+	mu      sync.Mutex
+	cancels map[uint64]context.CancelFunc
+
+	plan   wire.PlanDecoder
+	result *plugins.Result
+}
+
+func (m *memoryInstance) newCall(querier mq.Asker, events Events) *call {
+	return &call{description: m.description, querier: querier, events: events, cancels: make(map[uint64]context.CancelFunc)}
+}
+
+func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, events Events) (plugins.Plan, error) {
+	message, err := wire.EncodeRequest(request)
+	if err != nil {
+		return plugins.Plan{}, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s, err := m.memory.Client.Plan(ctx)
+	if err != nil {
+		return plugins.Plan{}, streamError(ctx, err)
+	}
+	c := m.newCall(querier, events)
+	if err := c.run(ctx, s, &wire.Start{Request: message}, wire.EncodeResults(request.Earlier)); err != nil {
+		return plugins.Plan{}, err
+	}
+	plan, err := c.plan.Plan()
+	if err != nil {
+		return plugins.Plan{}, err
+	}
+	for _, action := range plan.Actions {
+		if !slices.Contains(m.description.Actions, action.Kind) {
+			return plugins.Plan{}, fmt.Errorf("action %q has kind %q, which the plugin does not declare", action.ID, action.Kind)
+		}
+	}
+	return plan, nil
+}
+
+func (m *memoryInstance) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, events Events) (plugins.Result, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s, err := m.memory.Client.Confirm(ctx)
+	if err != nil {
+		return plugins.Result{}, streamError(ctx, err)
+	}
+	return m.newCall(querier, events).runAction(ctx, s, action)
+}
+
+func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, querier mq.Asker, do Do, events Events) (plugins.Result, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s, err := m.memory.Client.Perform(ctx)
+	if err != nil {
+		return plugins.Result{}, streamError(ctx, err)
+	}
+	c := m.newCall(querier, events)
+	c.do, c.command = do, action.Command
+	return c.runAction(ctx, s, action)
+}
+
+func (c *call) runAction(ctx context.Context, s stream, action plugins.Action) (plugins.Result, error) {
+	texts, message := wire.EncodeAction(action)
+	if err := c.run(ctx, s, &wire.Start{Strings: texts, Action: message}, nil); err != nil {
+		return plugins.Result{}, err
+	}
+	switch {
+	case c.result == nil:
+		return plugins.Result{}, errors.New("the plugin returned a plan instead of a result")
+	case c.result.Action == "":
+		c.result.Action = action.ID
+	case c.result.Action != action.ID:
+		return plugins.Result{}, fmt.Errorf("the result is for action %q, not %q", c.result.Action, action.ID)
+	}
+	return *c.result, nil
+}
+
+// run sends the request and handles messages until the result arrives.
+func (c *call) run(ctx context.Context, s stream, start *wire.Start, previous []*wire.PreviousResults) error {
+	c.stream = s
+	start.LogLevel = c.minLevel(ctx)
+	start.PreviousResultParts = uint32(len(previous))
+	c.send(&wire.FromHost{Message: &wire.FromHost_Start{Start: start}})
+	for _, part := range previous {
+		c.send(&wire.FromHost{Message: &wire.FromHost_PreviousResults{PreviousResults: part}})
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer c.workers.Wait()
+	defer cancel()
+	for {
+		message, err := s.Recv()
+		if err != nil {
+			return streamError(ctx, err)
+		}
+		if done, err := c.handle(ctx, message); done || err != nil {
+			return err
+		}
+	}
+}
+
+// send ignores errors, because Recv reports them.
+func (c *call) send(message *wire.FromHost) {
+	c.sendMu.Lock()
+	defer c.sendMu.Unlock()
+	_ = c.stream.Send(message)
+}
+
+// handle processes one message and reports whether it completed the call.
+func (c *call) handle(ctx context.Context, message *wire.FromPlugin) (done bool, err error) {
+	switch m := message.GetMessage().(type) {
+	case *wire.FromPlugin_Query:
+		c.query(ctx, m.Query.GetId(), wire.DecodeQuery(m.Query))
+	case *wire.FromPlugin_Execute:
+		c.execute(ctx, m.Execute.GetId(), wire.DecodeCommand(m.Execute.GetCommand()))
+	case *wire.FromPlugin_Cancel:
+		c.cancel(m.Cancel.GetId())
+	case *wire.FromPlugin_Progress:
+		if c.events.Progress != nil {
+			c.events.Progress(m.Progress.GetDone(), m.Progress.GetTotal(), m.Progress.GetLabel())
+		}
+	case *wire.FromPlugin_LogRecord:
+		if c.events.Log != nil {
+			_ = c.events.Log.Handle(ctx, wire.DecodeLogRecord(m.LogRecord))
+		}
+	case *wire.FromPlugin_Plan:
+		err := c.plan.Add(m.Plan)
+		return err == nil && c.plan.Done(), err
+	case *wire.FromPlugin_Result:
+		result := wire.DecodeResult(m.Result)
+		c.result = &result
+		return true, nil
+	case *wire.FromPlugin_Failure:
+		return true, wire.DecodeError(m.Failure, nil)
+	}
+	return false, nil
+}
+
+// streamError translates the error that ended a stream, preferring the context's.
+func streamError(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case status.Code(err) == codes.DeadlineExceeded: // the stream's timer fired before the context's
+		return context.DeadlineExceeded
+	case errors.Is(err, io.EOF):
+		return errors.New("the plugin returned no result")
+	default:
+		return err
+	}
+}
+
+// query serves a query as the real host does.
+func (c *call) query(ctx context.Context, id uint64, query mq.Question) {
+	c.dispatch(ctx, id, func(ctx context.Context) (mq.Answer, error) {
+		if reason := refusalReason(c.description, query); reason != "" {
+			refused := &mq.Refused{Question: query, Why: reason}
+			if observer, ok := c.querier.(RefusalObserver); ok {
+				observer.Refused(refused)
+			}
+			return mq.Answer{}, refused
+		}
+		if c.querier == nil {
+			return mq.Answer{}, &mq.NotAnswered{Question: query}
+		}
+		return c.querier.Ask(ctx, query)
+	})
+}
+
+// refusalReason returns why a query must be refused, or "".
+func refusalReason(description plugins.Description, query mq.Question) string {
+	if !slices.Contains(description.Languages, query.Language) {
+		return fmt.Sprintf("plugin %s does not declare the query language %s", description.Name, query.Language)
+	}
+	class, _, err := classify.Classify(query.Language, query.Text)
+	switch {
+	case err != nil:
+		return err.Error()
+	case class != classify.Display:
+		return fmt.Sprintf("a %s command is not allowed as a query", class)
+	default:
+		return ""
+	}
+}
+
+// execute sends command if it is the action's command.
+func (c *call) execute(ctx context.Context, id uint64, command plugins.Command) {
+	c.dispatch(ctx, id, func(ctx context.Context) (mq.Answer, error) {
+		if c.do == nil || command == (plugins.Command{}) || command != c.command {
+			query := mq.Question{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
+			return mq.Answer{}, &mq.Refused{Question: query, Why: "not the command of the action being performed"}
+		}
+		return c.do(ctx, command)
+	})
+}
+
+func (c *call) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Answer, error)) {
+	ctx, cancel := context.WithCancel(ctx)
+	c.mu.Lock()
+	c.cancels[id] = cancel
+	c.mu.Unlock()
+	c.workers.Go(func() {
+		response, err := respond(ctx)
+		cancelled := ctx.Err() != nil
+		c.cancel(id)
+		if cancelled {
+			return // the plugin is no longer waiting
+		}
+		for _, part := range wire.EncodeResponse(id, response, err) {
+			c.send(part)
+		}
+	})
+}
+
+// cancel cancels a pending query.
+func (c *call) cancel(id uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cancel, ok := c.cancels[id]; ok {
+		cancel()
+		delete(c.cancels, id)
+	}
+}
+
+// minLevel returns the lowest standard level that the log handler accepts.
+func (c *call) minLevel(ctx context.Context) int32 {
+	for level := slog.LevelDebug; level <= slog.LevelError; level += 4 {
+		if c.events.Log != nil && c.events.Log.Enabled(ctx, level) {
+			return int32(level)
+		}
+	}
+	return int32(slog.LevelError) + 4
+}

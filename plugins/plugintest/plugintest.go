@@ -1,0 +1,229 @@
+// Package plugintest provides helpers for testing plugins.
+//
+// [Plan] plans once against a transcript and returns the plan with its queries, log
+// records and progress. [Start] serves a plugin for a whole test, so that Plan, Confirm
+// and Perform can be called separately. Both use the real protocol in memory, so panics
+// and cancellation behave as in a run.
+//
+// [Conform] runs the checks of package conformance, which "mqhk plugin check" also runs.
+// docs/plugins.md lists them.
+package plugintest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"testing"
+
+	"github.com/mqhk/mqhk/plugins/conformance"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// Outcome records the result of one call and everything the plugin sent during it.
+type Outcome struct {
+	Plan   plugins.Plan
+	Result plugins.Result // set by Confirm and Perform
+	Err    error
+
+	Queries  []mq.Question // in the order received
+	Refused  []*mq.Refused // queries that the host refused
+	Progress []Progress
+	Records  []slog.Record
+}
+
+// Progress is one progress report.
+type Progress struct {
+	Done, Total int64
+	Label       string
+}
+
+// Open reads a transcript file. It fails the test on error.
+func Open(tb testing.TB, path string) *transcript.Transcript {
+	tb.Helper()
+	script, err := transcript.Open(path)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return script
+}
+
+// Request returns a request for the transcript's only target, with the conservative
+// strategy. settings is the config block, with the Go types of [schema.Kind]; nil selects
+// the defaults. It fails the test if the settings are invalid or the transcript does not
+// have exactly one target.
+func Request(tb testing.TB, p plugins.Plugin, script *transcript.Transcript, settings map[string]any) plugins.Request {
+	tb.Helper()
+	config, err := schema.New(p.Describe().Schema, settings)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	targets := script.Targets()
+	if len(targets) != 1 {
+		tb.Fatalf("the transcript has %d targets; build the request for one of them yourself", len(targets))
+	}
+	return plugins.Request{
+		Run: "test", Task: "test/" + p.Describe().Name, Round: 1, Target: targets[0], Config: config,
+		Promise: recovery.Promise{Strategy: recovery.Conservative},
+	}
+}
+
+// Plan starts p and plans once for the transcript's only target. See [Request] for
+// settings.
+func Plan(tb testing.TB, p plugins.Plugin, script *transcript.Transcript, settings map[string]any) Outcome {
+	tb.Helper()
+	return Start(tb, p).Plan(tb.Context(), Request(tb, p, script, settings), script.Player())
+}
+
+// Plugin is a plugin started by [Start].
+type Plugin struct{ conformance.Running }
+
+// Start serves p in memory until the test ends. A call that is still running then fails
+// the test. Panic stacks go to the test's output.
+func Start(tb testing.TB, p plugins.Plugin) Plugin {
+	tb.Helper()
+	instance, err := conformance.InMemory(p, newTestOutput(tb)).Start(tb.Context(), conformance.StartOptions{})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() {
+		if err := instance.Stop(); err != nil {
+			tb.Error(err)
+		}
+	})
+	return Plugin{instance}
+}
+
+// Plan calls the plugin's Plan. Queries go to querier, typically a transcript's Player.
+func (p Plugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker) Outcome {
+	return record(querier, func(w *recorder, o *Outcome) { o.Plan, o.Err = p.Running.Plan(ctx, request, w, w.events()) })
+}
+
+// Confirm calls the plugin's Confirm.
+func (p Plugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker) Outcome {
+	return record(querier, func(w *recorder, o *Outcome) { o.Result, o.Err = p.Running.Confirm(ctx, action, w, w.events()) })
+}
+
+// Perform calls the plugin's Perform. do receives the action's command and may be nil if
+// the action has none.
+func (p Plugin) Perform(ctx context.Context, action plugins.Action, querier mq.Asker, do conformance.Do) Outcome {
+	return record(querier, func(w *recorder, o *Outcome) { o.Result, o.Err = p.Running.Perform(ctx, action, w, do, w.events()) })
+}
+
+// recorder forwards queries and records everything that a call sends.
+type recorder struct {
+	querier mq.Asker
+
+	mu      sync.Mutex
+	outcome Outcome
+}
+
+func record(querier mq.Asker, call func(*recorder, *Outcome)) Outcome {
+	w := &recorder{querier: querier}
+	var result Outcome
+	call(w, &result)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.outcome.Plan, w.outcome.Result, w.outcome.Err = result.Plan, result.Result, result.Err
+	return w.outcome
+}
+
+func (w *recorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	w.update(func(o *Outcome) { o.Queries = append(o.Queries, q) })
+	if w.querier == nil {
+		return mq.Answer{}, &mq.NotAnswered{Question: q}
+	}
+	return w.querier.Ask(ctx, q)
+}
+
+func (w *recorder) Refused(refused *mq.Refused) {
+	w.update(func(o *Outcome) { o.Refused = append(o.Refused, refused) })
+}
+
+func (w *recorder) update(add func(*Outcome)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	add(&w.outcome)
+}
+
+func (w *recorder) events() conformance.Events {
+	return conformance.Events{
+		Progress: func(done, total int64, label string) {
+			w.update(func(o *Outcome) { o.Progress = append(o.Progress, Progress{done, total, label}) })
+		},
+		Log: recordHandler{func(r slog.Record) { w.update(func(o *Outcome) { o.Records = append(o.Records, r) }) }},
+	}
+}
+
+// recordHandler is a slog.Handler that accepts every level. Records from the wire carry
+// all their attributes, so WithAttrs and WithGroup are never needed.
+type recordHandler struct{ emit func(slog.Record) }
+
+func (recordHandler) Enabled(context.Context, slog.Level) bool { return true }
+
+func (n recordHandler) Handle(_ context.Context, r slog.Record) error {
+	n.emit(r)
+	return nil
+}
+
+func (n recordHandler) WithAttrs([]slog.Attr) slog.Handler { return n }
+func (n recordHandler) WithGroup(string) slog.Handler      { return n }
+
+// FormatRecord formats a log record for comparison, as in "WARN late object=A".
+func FormatRecord(r slog.Record) string {
+	line := fmt.Sprintf("%s %s", r.Level, r.Message)
+	r.Attrs(func(a slog.Attr) bool {
+		line += fmt.Sprintf(" %s=%s", a.Key, a.Value)
+		return true
+	})
+	return line
+}
+
+// Options configures [Conform].
+type Options = conformance.Options
+
+// Conform runs the conformance checks on p in memory and reports each as a subtest. It
+// captures os.Stdout, so it must not run in parallel with tests that print.
+func Conform(t *testing.T, p plugins.Plugin, options Options) {
+	t.Helper()
+	for _, verdict := range conformance.Try(t.Context(), conformance.InMemory(p, newTestOutput(t)), options) {
+		t.Run(verdict.Check, func(t *testing.T) {
+			for _, problem := range verdict.Problems {
+				t.Error(problem)
+			}
+			if verdict.State == conformance.Skipped {
+				t.Skip(verdict.Why)
+			}
+		})
+	}
+}
+
+// testOutput writes to a test's output until the test ends. A call that ignores
+// cancellation may write after that.
+type testOutput struct {
+	mu  sync.Mutex
+	out io.Writer
+}
+
+func newTestOutput(tb testing.TB) *testOutput {
+	tb.Helper()
+	o := &testOutput{out: tb.Output()}
+	tb.Cleanup(func() {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		o.out = io.Discard
+	})
+	return o
+}
+
+func (o *testOutput) Write(text []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.out.Write(text)
+}

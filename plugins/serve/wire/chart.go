@@ -1,0 +1,135 @@
+package wire
+
+import (
+	"fmt"
+
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// addChart adds a chart as a single row, whatever its size.
+func (e *planEncoder) addChart(p *plugins.Picture) error {
+	texts, items := chartStrings(p)
+	if err := e.reserveRow(items*rowSize, texts...); err != nil {
+		return err
+	}
+	e.part.Charts = append(e.part.Charts, encodeChart(&e.table, p))
+	return nil
+}
+
+// chartStrings returns all strings of a chart and its number of items.
+func chartStrings(p *plugins.Picture) (texts []string, items int) {
+	texts = []string{string(p.Kind), p.Title, p.Unit}
+	for _, limit := range p.Limits {
+		texts = append(texts, limit.Name)
+	}
+	for _, row := range p.Rows {
+		texts = append(texts, row.Kind, row.Name, row.Text)
+		for _, span := range row.Spans {
+			texts = append(texts, string(span.State), span.Text)
+		}
+		items += len(row.Spans)
+	}
+	for _, point := range p.Points {
+		texts = append(texts, point.Name, point.At, point.Verdict, point.State)
+	}
+	for _, mark := range p.Marks {
+		texts = append(texts, mark.Kind, mark.At)
+	}
+	return texts, items + len(p.Values) + len(p.Limits) + len(p.Rows) + len(p.Points) + len(p.Marks)
+}
+
+func encodeChart(t *tableWriter, p *plugins.Picture) *Chart {
+	chart := &Chart{
+		Kind: t.ref(string(p.Kind)), Title: t.ref(p.Title), Unit: t.ref(p.Unit),
+		From: EncodeTime(p.From), To: EncodeTime(p.To), FirstKept: int64(p.Cut), Omitted: int64(p.Hidden),
+	}
+	for _, v := range p.Values {
+		chart.Values = append(chart.Values, &ChartValue{At: EncodeTime(v.At), Value: v.Value, Forecast: v.Forecast, Low: v.Low, High: v.High})
+	}
+	for _, limit := range p.Limits {
+		chart.Limits = append(chart.Limits, &ChartLimit{Name: t.ref(limit.Name), Value: limit.Value})
+	}
+	for _, r := range p.Rows {
+		row := &ChartRow{Kind: t.ref(r.Kind), Name: t.ref(r.Name), Text: t.ref(r.Text)}
+		for _, s := range r.Spans {
+			row.Spans = append(row.Spans, &ChartSpan{From: EncodeTime(s.From), To: EncodeTime(s.To), State: t.ref(string(s.State)), Text: t.ref(s.Text)})
+		}
+		chart.Rows = append(chart.Rows, row)
+	}
+	for _, point := range p.Points {
+		chart.Points = append(chart.Points, &ChartPoint{
+			Name: t.ref(point.Name), At: t.ref(point.At), Verdict: t.ref(point.Verdict), State: t.ref(point.State),
+		})
+	}
+	for _, mark := range p.Marks {
+		chart.Marks = append(chart.Marks, &ChartMark{Kind: t.ref(mark.Kind), Point: int64(mark.Point), At: t.ref(mark.At)})
+	}
+	return chart
+}
+
+// addCharts decodes the charts of a part. It rejects charts over the limits and
+// non-finite values, which a JSON report cannot represent.
+func (d *PlanDecoder) addCharts(t *tableReader, charts []*Chart) error {
+	if len(d.plan.Pictures)+len(charts) > plugins.MaxCharts {
+		return fmt.Errorf("the plan has more than %d charts", plugins.MaxCharts)
+	}
+	for _, p := range charts {
+		chart, err := decodeChart(t, p)
+		if err == nil {
+			err = plugins.CheckPictures([]plugins.Picture{chart})
+		}
+		if err != nil {
+			return err
+		}
+		d.plan.Pictures = append(d.plan.Pictures, chart)
+	}
+	return nil
+}
+
+func decodeChart(t *tableReader, p *Chart) (chart plugins.Picture, err error) {
+	chart = plugins.Picture{
+		Kind: plugins.PictureKind(t.text(p.GetKind())), Title: t.text(p.GetTitle()), Unit: t.text(p.GetUnit()),
+		From: DecodeTime(p.GetFrom()), To: DecodeTime(p.GetTo()),
+	}
+	if chart.Cut, err = decodeInt("first_kept", p.GetFirstKept()); err != nil {
+		return chart, err
+	}
+	if chart.Hidden, err = decodeInt("omitted", p.GetOmitted()); err != nil {
+		return chart, err
+	}
+	for _, v := range p.GetValues() {
+		chart.Values = append(chart.Values, plugins.PictureValue{
+			At: DecodeTime(v.GetAt()), Value: v.GetValue(), Forecast: v.GetForecast(), Low: v.GetLow(), High: v.GetHigh(),
+		})
+	}
+	for _, limit := range p.GetLimits() {
+		chart.Limits = append(chart.Limits, plugins.PictureLimit{Name: t.text(limit.GetName()), Value: limit.GetValue()})
+	}
+	for _, r := range p.GetRows() {
+		chart.Rows = append(chart.Rows, decodeChartRow(t, r))
+	}
+	for _, point := range p.GetPoints() {
+		chart.Points = append(chart.Points, plugins.PicturePoint{
+			Name: t.text(point.GetName()), At: t.text(point.GetAt()), Verdict: t.text(point.GetVerdict()), State: t.text(point.GetState()),
+		})
+	}
+	for _, m := range p.GetMarks() {
+		mark := plugins.PictureMark{Kind: t.text(m.GetKind()), At: t.text(m.GetAt())}
+		if mark.Point, err = decodeInt("mark point", m.GetPoint()); err != nil {
+			return chart, err
+		}
+		chart.Marks = append(chart.Marks, mark)
+	}
+	return chart, nil
+}
+
+func decodeChartRow(t *tableReader, r *ChartRow) plugins.PictureRow {
+	row := plugins.PictureRow{Kind: t.text(r.GetKind()), Name: t.text(r.GetName()), Text: t.text(r.GetText())}
+	for _, s := range r.GetSpans() {
+		row.Spans = append(row.Spans, plugins.PictureSpan{
+			From: DecodeTime(s.GetFrom()), To: DecodeTime(s.GetTo()),
+			State: plugins.SpanState(t.text(s.GetState())), Text: t.text(s.GetText()),
+		})
+	}
+	return row
+}

@@ -1,0 +1,41 @@
+package wire
+
+import (
+	"math"
+	"testing"
+
+	"github.com/mqhk/mqhk/plugins"
+)
+
+func TestDecoderRejectsInvalidCharts(t *testing.T) {
+	emptyCharts := func(n int) []*Chart {
+		charts := make([]*Chart, n)
+		for i := range charts {
+			charts[i] = &Chart{}
+		}
+		return charts
+	}
+	tests := []struct {
+		name  string
+		parts []*PlanPart
+	}{
+		{"too many", []*PlanPart{{Charts: emptyCharts(plugins.MaxCharts + 1), Last: true}}},
+		{"too many in two parts", []*PlanPart{{Charts: emptyCharts(plugins.MaxCharts)}, {Charts: emptyCharts(1), Last: true}}},
+		{"too many values", []*PlanPart{{Charts: []*Chart{{Values: make([]*ChartValue, plugins.MaxChartItems+1)}}, Last: true}}},
+		{"too many spans", []*PlanPart{{Charts: []*Chart{{Rows: []*ChartRow{{Spans: make([]*ChartSpan, plugins.MaxChartItems)}}}}, Last: true}}},
+		{"not a number", []*PlanPart{{Charts: []*Chart{{Values: []*ChartValue{{Value: math.NaN()}}}}, Last: true}}},
+		{"infinite upper bound", []*PlanPart{{Charts: []*Chart{{Values: []*ChartValue{{High: math.Inf(1)}}}}, Last: true}}},
+		{"infinite limit", []*PlanPart{{Charts: []*Chart{{Limits: []*ChartLimit{{Value: math.Inf(-1)}}}}, Last: true}}},
+		{"title reference out of range", []*PlanPart{{Charts: []*Chart{{Title: 1}}, Last: true}}},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			if plan, err := decodeParts(test.parts); err == nil {
+				t.Errorf("got a plan with %d charts", len(plan.Pictures))
+			}
+		})
+	}
+	if _, err := decodeParts([]*PlanPart{{Charts: emptyCharts(plugins.MaxCharts), Last: true}}); err != nil {
+		t.Error(err)
+	}
+}
