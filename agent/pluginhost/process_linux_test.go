@@ -1,9 +1,11 @@
 package pluginhost
 
 import (
+	"crypto/tls"
 	"log/slog"
 	"os"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -105,5 +107,20 @@ func copyFile(t *testing.T, from, to string) {
 	}
 	if err := os.WriteFile(to, data, 0o700); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Another local process that reaches the socket must not be able to call the plugin.
+func TestPluginRequiresClientCertificate(t *testing.T) {
+	t.Parallel()
+	p := startPlugin(t, "nothing", Settings{})
+	addr := p.client.ReattachConfig().Addr
+	conn, err := tls.Dial(addr.Network(), addr.String(), &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h2"}}) //nolint:gosec // the server is not under test
+	if err == nil {
+		defer conn.Close()
+		_, err = conn.Read(make([]byte, 1)) // in TLS 1.3 the alert follows the handshake
+	}
+	if err == nil || !strings.Contains(err.Error(), "certificate required") {
+		t.Errorf("connecting without a certificate: %v", err)
 	}
 }

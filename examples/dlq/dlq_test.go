@@ -45,8 +45,8 @@ func TestScripts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds mqhk and runs it many times")
 	}
-	programs := t.TempDir()
-	command := exec.CommandContext(t.Context(), "go", "-C", "../..", "build", "-o", filepath.Join(programs, "mqhk"), "./cmd/mqhk")
+	binDir := t.TempDir()
+	command := exec.CommandContext(t.Context(), "go", "-C", "../..", "build", "-o", filepath.Join(binDir, "mqhk"), "./cmd/mqhk")
 	command.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := command.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
@@ -59,7 +59,7 @@ func TestScripts(t *testing.T) {
 		Dir:  "testdata/script",
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
 		Setup: func(env *testscript.Env) error {
-			env.Setenv("PATH", programs+string(os.PathListSeparator)+env.Getenv("PATH"))
+			env.Setenv("PATH", binDir+string(os.PathListSeparator)+env.Getenv("PATH"))
 			env.Setenv("PLUGIN", filepath.Join(dir, "mqhk-plugin-dlq"))
 			env.Setenv("XDG_CONFIG_HOME", filepath.Join(env.WorkDir, "config"))
 			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, "state"))

@@ -1,4 +1,4 @@
-"""Tests of the plugin by itself, without mqhk: python3 -I -B dlq_test.py"""
+"""Unit tests of the plugin. Run them with: python3 -I -B dlq_test.py"""
 
 import base64
 import importlib.machinery
@@ -16,14 +16,14 @@ loader = importlib.machinery.SourceFileLoader("dlq", os.path.join(HERE, "mqhk-pl
 dlq = importlib.util.module_from_spec(importlib.util.spec_from_loader("dlq", loader))
 loader.exec_module(dlq)
 
-CHOSEN = {"dead_letter_depth": 1, "depth_percent": 80}
+DEFAULTS = {"dead_letter_depth": 1, "depth_percent": 80}
 
 
-class Answers(unittest.TestCase):
-    """What queue managers print, in the layouts that they print it in."""
+class ParsingTest(unittest.TestCase):
+    """Parsing of MQSC output."""
 
     def test_layouts(self):
-        for name, answer in {
+        for name, response in {
             "runmqsc, two columns": """
 5724-H72 (C) Copyright IBM Corp. 1994, 2024.
 Starting MQSC for queue manager QM1.
@@ -45,93 +45,93 @@ No commands have a syntax error.
                                               "QUEUE(ORDERS.OUT) DESCR('it''s CURDEPTH(9) :-)') CURDEPTH(0) MAXDEPTH(10)",
         }.items():
             with self.subTest(name):
-                found = [(q["QUEUE"], q["CURDEPTH"], q["MAXDEPTH"]) for q in dlq.queues(answer)]
+                found = [(q["QUEUE"], q["CURDEPTH"], q["MAXDEPTH"]) for q in dlq.parse_queues(response)]
                 self.assertEqual(found, [("ORDERS.IN", "4", "5000"), ("ORDERS.OUT", "0", "10")])
 
-    def test_blank(self):
-        self.assertEqual(dict(dlq.attributes("QMNAME(QM1)   DEADQ( )"))["DEADQ"], "")
+    def test_blank_value(self):
+        self.assertEqual(dict(dlq.parse_attributes("QMNAME(QM1)   DEADQ( )"))["DEADQ"], "")
 
-    def test_half_an_answer(self):
-        with self.assertRaises(dlq.Wrong):
-            dlq.queues("QUEUE(ORDERS.IN) CURDEPTH(4) MAXDEPTH(50")
+    def test_truncated_response(self):
+        with self.assertRaises(dlq.InputError):
+            dlq.parse_queues("QUEUE(ORDERS.IN) CURDEPTH(4) MAXDEPTH(50")
 
-    def test_any_text(self):
-        chance = random.Random(7)
+    def test_random_input(self):
+        rng = random.Random(7)
         for _ in range(5_000):
-            answer = "".join(chance.choice("QUEUE()' A1\n") for _ in range(chance.randrange(40)))
+            response = "".join(rng.choice("QUEUE()' A1\n") for _ in range(rng.randrange(40)))
             try:
-                dlq.queues(answer)
-            except dlq.Wrong:
+                dlq.parse_queues(response)
+            except dlq.InputError:
                 pass
 
 
-class Decision(unittest.TestCase):
-    def decide(self, dead, *listed, chosen=CHOSEN):
+class DecisionTest(unittest.TestCase):
+    def decide(self, deadq, *listed, config=DEFAULTS):
         queues = [{"QUEUE": n, "CURDEPTH": str(d), "MAXDEPTH": str(m)} for n, d, m in listed]
-        findings, objects = dlq.decide("QM1", dead, queues, chosen)
+        findings, objects = dlq.decide("QM1", deadq, queues, config)
         return [(s, c) for s, c, _ in findings], [name for _, name, *_ in objects]
 
     def test_thresholds(self):
-        for name, dead, listed, findings, objects in [
-            ("nothing", "DLQ", [("DLQ", 0, 10), ("A", 7, 10)], [], []),
-            ("a letter", "DLQ", [("DLQ", 1, 10)], [(dlq.WARNING, "dead-letters")], ["DLQ"]),
-            ("at the per cent", "DLQ", [("DLQ", 0, 10), ("A", 8, 10)], [(dlq.WARNING, "queue-filling")], ["A"]),
+        for name, deadq, listed, findings, objects in [
+            ("no findings", "DLQ", [("DLQ", 0, 10), ("A", 7, 10)], [], []),
+            ("one dead letter", "DLQ", [("DLQ", 1, 10)], [(dlq.WARNING, "dead-letters")], ["DLQ"]),
+            ("at the threshold", "DLQ", [("DLQ", 0, 10), ("A", 8, 10)], [(dlq.WARNING, "queue-filling")], ["A"]),
             ("full, MQRC 2053", "DLQ", [("DLQ", 0, 10), ("A", 10, 10)], [(dlq.CRITICAL, "queue-filling")], ["A"]),
             ("a full dead-letter queue", "DLQ", [("DLQ", 10, 10)],
              [(dlq.WARNING, "dead-letters"), (dlq.CRITICAL, "queue-filling")], ["DLQ"]),
             ("none defined", "", [("A", 0, 10)], [(dlq.WARNING, "dead-letter-queue-missing")], []),
-            ("named and not there", "DLQ", [("A", 0, 10)], [(dlq.CRITICAL, "dead-letter-queue-missing")], []),
-            ("no room at all", "DLQ", [("DLQ", 0, 10), ("A", 0, 0)], [], []),
-            ("no number", "DLQ", [("DLQ", 0, 10), ("A", "", 10)], [(dlq.WARNING, "facts-unreadable")], []),
+            ("DEADQ does not exist", "DLQ", [("A", 0, 10)], [(dlq.CRITICAL, "dead-letter-queue-missing")], []),
+            ("MAXDEPTH 0", "DLQ", [("DLQ", 0, 10), ("A", 0, 0)], [], []),
+            ("unreadable depth", "DLQ", [("DLQ", 0, 10), ("A", "", 10)], [(dlq.WARNING, "facts-unreadable")], []),
         ]:
             with self.subTest(name):
-                self.assertEqual(self.decide(dead, *listed), (findings, objects))
+                self.assertEqual(self.decide(deadq, *listed), (findings, objects))
 
-    def test_any_order_of_queues(self):
+    def test_queue_order_is_irrelevant(self):
         listed = [("DLQ", 2, 10), ("B", 9, 10), ("A", 9, 10)]
         self.assertEqual(self.decide("DLQ", *listed), self.decide("DLQ", *reversed(listed)))
 
 
-class Wire(unittest.TestCase):
+class EncodingTest(unittest.TestCase):
     def test_numbers(self):
-        for number, written in [(1, b"\x08\x01"), (300, b"\x08\xac\x02"), (-1, b"\x08" + b"\xff" * 9 + b"\x01")]:
-            self.assertEqual(dlq.integer(1, number), written)
-            self.assertEqual(dlq.signed(dlq.one(dlq.decode(written), 1)), number)
-        self.assertEqual(dlq.integer(1, 0), b"")
+        for number, encoded in [(1, b"\x08\x01"), (300, b"\x08\xac\x02"), (-1, b"\x08" + b"\xff" * 9 + b"\x01")]:
+            self.assertEqual(dlq.int_field(1, number), encoded)
+            self.assertEqual(dlq.signed(dlq.last_value(dlq.decode(encoded), 1)), number)
+        self.assertEqual(dlq.int_field(1, 0), b"")
 
-    def test_texts(self):
+    def test_strings(self):
         for value in ["ORDERS.IN", "Größe", "a" * 300, "\udcff"]:
-            self.assertEqual(dlq.words(dlq.decode(dlq.text(7, value)), 7), value)
+            self.assertEqual(dlq.string_value(dlq.decode(dlq.string_field(7, value)), 7), value)
 
-    def test_half_a_message(self):
-        whole = dlq.text(1, "ORDERS.IN") + dlq.integer(2, 300)
-        for end in range(1, len(whole)):
+    def test_truncated_message(self):
+        message = dlq.string_field(1, "ORDERS.IN") + dlq.int_field(2, 300)
+        for end in range(1, len(message)):
             try:
-                dlq.decode(whole[:end])
+                dlq.decode(message[:end])
             except IndexError:
                 continue
-            self.assertEqual(end, len(dlq.text(1, "ORDERS.IN")))
+            self.assertEqual(end, len(dlq.string_field(1, "ORDERS.IN")))
 
     def test_settings(self):
         def request(name, value):
-            return {5: [dlq.text(1, name) + dlq.block(2, value)]}
+            return {5: [dlq.string_field(1, name) + dlq.bytes_field(2, value)]}
 
-        self.assertEqual(dlq.settings({}), CHOSEN)
-        self.assertEqual(dlq.settings(request("depth_percent", dlq.integer(3, 50)))["depth_percent"], 50)
-        for name, value in [("depth_percent", dlq.integer(3, 101)), ("depth_percent", dlq.integer(3, -1)),
-                            ("depth_percent", dlq.text(1, "50")), ("depth_percents", dlq.integer(3, 50))]:
-            with self.assertRaisesRegex(dlq.Wrong, name):
-                dlq.settings(request(name, value))
+        self.assertEqual(dlq.parse_settings({}), DEFAULTS)
+        self.assertEqual(dlq.parse_settings(request("depth_percent", dlq.int_field(3, 50)))["depth_percent"], 50)
+        for name, value in [("depth_percent", dlq.int_field(3, 101)), ("depth_percent", dlq.int_field(3, -1)),
+                            ("depth_percent", dlq.string_field(1, "50")), ("depth_percents", dlq.int_field(3, 50))]:
+            with self.assertRaisesRegex(dlq.InputError, name):
+                dlq.parse_settings(request(name, value))
 
-    def test_a_large_plan_goes_in_parts(self):
+    def test_large_plan_is_split(self):
         findings = [(dlq.WARNING, "queue-filling", f"QM1: QUEUE.{i:05} holds 9 of 10 messages (90 %)") for i in range(10_000)]
         objects = [("queue", f"QUEUE.{i:05}", "QM1", {"CURDEPTH": "9", "MAXDEPTH": "10"}, "report") for i in range(10_000)]
-        parts = list(dlq.Plan().parts(findings, objects))
+        parts = list(dlq.PlanEncoder().parts(findings, objects))
         read, names = [], []
         for number, message in enumerate(parts):
             self.assertLessEqual(len(message), 256 << 10)
-            part = dlq.decode(dlq.one(dlq.decode(message), 6))
-            self.assertEqual(dlq.one(part, 15, 0), int(number == len(parts) - 1))
+            part = dlq.decode(dlq.last_value(dlq.decode(message), 6))
+            self.assertEqual(dlq.last_value(part, 15, 0), int(number == len(parts) - 1))
             texts = [""] + [t.decode() for t in part.get(1, [])]
             for row in map(dlq.decode, part.get(14, [])):
                 read.append((row[1][0], texts[row[2][0]], texts[row[3][0]]))
@@ -141,43 +141,42 @@ class Wire(unittest.TestCase):
         self.assertEqual(names, [name for _, name, *_ in objects])
 
 
-class Process(unittest.TestCase):
-    def test_open_plans_do_not_keep_it(self):
-        """Plans that wait for an answer which never comes keep nobody from
-        ending the plugin."""
+class ProcessTest(unittest.TestCase):
+    def test_shutdown_with_pending_plans(self):
+        """Plans that are waiting for a response do not block Shutdown."""
         import grpc
 
-        private, public, _ = dlq.certificate()
-        over = threading.Event()
-        with tempfile.TemporaryDirectory() as folder:
-            environment = {dlq.COOKIE[0]: dlq.COOKIE[1], "PLUGIN_UNIX_SOCKET_DIR": folder, "PLUGIN_CLIENT_CERT": public.decode()}
+        private, public, _ = dlq.make_certificate()
+        done = threading.Event()
+        with tempfile.TemporaryDirectory() as socket_dir:
+            environment = {dlq.COOKIE[0]: dlq.COOKIE[1], "PLUGIN_UNIX_SOCKET_DIR": socket_dir, "PLUGIN_CLIENT_CERT": public.decode()}
             plugin = subprocess.Popen([os.path.join(HERE, "mqhk-plugin-dlq")], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment)
             try:
-                words = plugin.stdout.readline().decode().strip().split("|")
-                raw = base64.b64decode(words[5] + "=" * (-len(words[5]) % 4))
+                handshake = plugin.stdout.readline().decode().strip().split("|")
+                raw = base64.b64decode(handshake[5] + "=" * (-len(handshake[5]) % 4))
                 trust = grpc.ssl_channel_credentials(ssl.DER_cert_to_PEM_cert(raw).encode(), private, public)
-                with grpc.secure_channel("unix:" + words[3], trust, [("grpc.ssl_target_name_override", "localhost")]) as channel:
-                    plans = [open_plan(channel, over) for _ in range(200)]
+                with grpc.secure_channel("unix:" + handshake[3], trust, [("grpc.ssl_target_name_override", "localhost")]) as channel:
+                    plans = [open_plan(channel, done) for _ in range(200)]
                     for plan in plans:
-                        while 1 not in dlq.decode(next(plan)):  # until it asks: FromPlugin.question
+                        while 1 not in dlq.decode(next(plan)):  # wait for FromPlugin.query
                             pass
                     channel.unary_unary("/plugin.GRPCController/Shutdown")(b"", timeout=5)
                     self.assertEqual(plugin.wait(timeout=5), 0)
             finally:
-                over.set()
+                done.set()
                 plugin.kill()
                 plugin.wait()
                 plugin.stdout.close()
 
 
-def open_plan(channel, over):
-    """Begins a plan and leaves its questions without an answer."""
-    target = dlq.block(4, dlq.text(1, "QM1"))
-    start = dlq.block(1, dlq.block(1, target))
+def open_plan(channel, done):
+    """Starts a plan and never responds to its queries."""
+    target = dlq.bytes_field(4, dlq.string_field(1, "QM1"))
+    start = dlq.bytes_field(1, dlq.bytes_field(1, target))
 
     def messages():
         yield start
-        over.wait()
+        done.wait()
 
     return channel.stream_stream("/mqhk.plugin.v1.Plugin/Plan")(messages(), timeout=20)
 

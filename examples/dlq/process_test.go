@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// cookie must match plugins/serve/handshake.go.
+// cookie must match plugins/serve/serve.go.
 const cookie = "MQHK_PLUGIN=b1e6d1a0-mqhk-housekeeping-plugin"
 
 func TestRefusesToRunDirectly(t *testing.T) {
@@ -33,13 +33,13 @@ func TestRefusesToRunDirectly(t *testing.T) {
 // the lifeline closes, as it does if the host is killed.
 func TestHandshakeAndLifeline(t *testing.T) {
 	needPython(t)
-	line, host, err := os.Pipe()
+	lifeline, host, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer line.Close()
+	defer lifeline.Close()
 	command := exec.CommandContext(t.Context(), "./mqhk-plugin-dlq")
-	command.ExtraFiles = []*os.File{line}
+	command.ExtraFiles = []*os.File{lifeline}
 	command.Env = []string{cookie, "MQHK_PLUGIN_LIFELINE=3", "PLUGIN_UNIX_SOCKET_DIR=" + t.TempDir(), "PLUGIN_CLIENT_CERT=" + certificate(t)}
 	command.Stderr = os.Stderr
 	stdout, err := command.StdoutPipe()
@@ -50,22 +50,22 @@ func TestHandshakeAndLifeline(t *testing.T) {
 		t.Fatal(err)
 	}
 	handshake, err := bufio.NewReader(stdout).ReadString('\n')
-	words := strings.Split(strings.TrimSpace(handshake), "|")
-	if err != nil || len(words) != 6 || strings.Join(words[:3], "|") != "1|1|unix" || words[4] != "grpc" {
+	fields := strings.Split(strings.TrimSpace(handshake), "|")
+	if err != nil || len(fields) != 6 || strings.Join(fields[:3], "|") != "1|1|unix" || fields[4] != "grpc" {
 		t.Errorf("handshake %q, %v", handshake, err)
-	} else if raw, err := base64.RawStdEncoding.DecodeString(words[5]); err != nil {
+	} else if raw, err := base64.RawStdEncoding.DecodeString(fields[5]); err != nil {
 		t.Error(err)
 	} else if outcome, err := x509.ParseCertificate(raw); err != nil || outcome.VerifyHostname("localhost") != nil {
 		t.Errorf("invalid certificate %v, %v", outcome, err)
 	}
 
 	// The timeout is generous for busy machines.
-	hung := time.AfterFunc(time.Minute, func() { _ = command.Process.Kill() })
-	defer hung.Stop()
+	timer := time.AfterFunc(time.Minute, func() { _ = command.Process.Kill() })
+	defer timer.Stop()
 	_ = host.Close()
-	more, _ := io.ReadAll(stdout)
-	if err := command.Wait(); err == nil || err.Error() != "exit status 1" || len(more) > 0 {
-		t.Errorf("after the lifeline closed: exit %v, output %q", err, more)
+	rest, _ := io.ReadAll(stdout)
+	if err := command.Wait(); err == nil || err.Error() != "exit status 1" || len(rest) > 0 {
+		t.Errorf("after the lifeline closed: exit %v, output %q", err, rest)
 	}
 }
 

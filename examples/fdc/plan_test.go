@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/conformance"
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
 
@@ -61,9 +62,9 @@ func transcriptOf(t *testing.T, root string) *transcript.Transcript {
 	return plugintest.Open(t, path)
 }
 
-func readTree(t *testing.T, root string) plugintest.Tree {
+func readTree(t *testing.T, root string) conformance.Tree {
 	t.Helper()
-	tree, err := plugintest.ReadTree(root)
+	tree, err := conformance.ReadTree(root)
 	must(t, err)
 	return tree
 }

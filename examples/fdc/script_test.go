@@ -13,7 +13,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/mqhk/mqhk/plugins/plugintest"
+	"github.com/mqhk/mqhk/plugins/conformance"
 )
 
 // The scripts build mqhk and use it to lock, plan and apply the plugin on a simulated
@@ -33,7 +33,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("PATH", binDir+string(os.PathListSeparator)+env.Getenv("PATH"))
 			env.Setenv("PROGRAMS", binDir)
 			env.Setenv("MQM", "estate/systems/SYS1/var/mqm")
-			env.Values[snapshotsKey{}] = make(map[string]plugintest.Tree)
+			env.Values[snapshotsKey{}] = make(map[string]conformance.Tree)
 			env.Setenv("XDG_CONFIG_HOME", filepath.Join(env.WorkDir, "config"))
 			env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, "state"))
 			return nil
@@ -93,9 +93,9 @@ func cmdSnapshot(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: snapshot DIR")
 	}
-	now, err := plugintest.ReadTree(ts.MkAbs(args[0]))
+	now, err := conformance.ReadTree(ts.MkAbs(args[0]))
 	ts.Check(err)
-	ts.Value(snapshotsKey{}).(map[string]plugintest.Tree)[args[0]] = now
+	ts.Value(snapshotsKey{}).(map[string]conformance.Tree)[args[0]] = now
 }
 
 // cmdRemoved implements "removed DIR [FILE]...", which checks that the only change since
@@ -104,14 +104,14 @@ func cmdRemoved(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 1 {
 		ts.Fatalf("usage: removed DIR [FILE]...")
 	}
-	now, err := plugintest.ReadTree(ts.MkAbs(args[0]))
+	now, err := conformance.ReadTree(ts.MkAbs(args[0]))
 	ts.Check(err)
 	var want []string
 	for _, file := range args[1:] {
 		want = append(want, file+": removed")
 	}
 	slices.Sort(want)
-	if got := ts.Value(snapshotsKey{}).(map[string]plugintest.Tree)[args[0]].Diff(now); !slices.Equal(got, want) {
+	if got := ts.Value(snapshotsKey{}).(map[string]conformance.Tree)[args[0]].Diff(now); !slices.Equal(got, want) {
 		ts.Fatalf("%s changed by %q, want %q", args[0], got, want)
 	}
 }

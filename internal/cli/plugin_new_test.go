@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/plugins/plugintest"
+	"github.com/mqhk/mqhk/plugins/conformance"
 )
 
 // Every step of docs/plugins.md does what the page says when the page is
@@ -51,7 +51,7 @@ const (
 func TestPluginsPageListsTheChecks(t *testing.T) {
 	var want strings.Builder
 	want.WriteString("| check | what a plugin that passes it does | what it means where it fails |\n| --- | --- | --- |\n")
-	for _, check := range plugintest.Checks() {
+	for _, check := range conformance.Checks() {
 		fmt.Fprintf(&want, "| `%s` | %s | %s |\n", check.Name, check.Shows, check.Fails)
 	}
 	page := filepath.Join("..", "..", "docs", "plugins.md")

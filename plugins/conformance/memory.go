@@ -11,9 +11,6 @@ import (
 	"slices"
 	"sync"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
@@ -284,7 +281,7 @@ func streamError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case status.Code(err) == codes.DeadlineExceeded: // the stream's timer fired before the context's
+	case serve.IsDeadlineExceeded(err): // the stream's timer fired before the context's
 		return context.DeadlineExceeded
 	case errors.Is(err, io.EOF):
 		return errors.New("the plugin returned no result")

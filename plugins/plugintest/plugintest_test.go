@@ -3,17 +3,86 @@ package plugintest
 import (
 	"context"
 	"errors"
+	"fmt"
+	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins/schema"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
+// sample is a plugin that lists the queues of QM1. Its fields add behaviour.
+type sample struct {
+	plan         func(context.Context, plugins.Host)
+	perform      func(context.Context, plugins.Action, plugins.Hands) (plugins.Result, error)
+	onQueryError func(error)
+}
+
+func (sample) Describe() plugins.Description {
+	return plugins.Description{
+		Name: "sample", Version: "1.0.0", Doc: "Lists queue depths.",
+		Platforms: []mq.Platform{mq.Multiplatforms},
+		Languages: []mq.Language{mq.MQSC},
+		Actions:   []plugins.Kind{plugins.KindCustom},
+		Schema: schema.Schema{Doc: "Test settings.", Fields: []schema.Field{
+			{Name: "percent", Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: "A threshold."},
+		}},
+	}
+}
+
+func (s sample) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+	var plan plugins.Plan
+	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"} {
+		response, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: request.Target.Name, Text: text})
+		if err != nil {
+			if s.onQueryError != nil {
+				s.onQueryError(err)
+			}
+			return plan, err
+		}
+		for _, match := range queuePattern.FindAllStringSubmatch(string(response.Body), -1) {
+			plan.Objects = append(plan.Objects, plugins.Object{Kind: "queue", Name: match[1], Facts: map[string]string{"depth": match[2]}})
+		}
+	}
+	if s.plan != nil {
+		s.plan(ctx, host)
+	}
+	return plan, nil
+}
+
+var queuePattern = regexp.MustCompile(`QUEUE\((\w+)\) +TYPE\(QUEUE\) +CURDEPTH\((\d+)\)`)
+
+func (sample) Confirm(_ context.Context, action plugins.Action, _ plugins.Host) (plugins.Result, error) {
+	return plugins.Result{}, fmt.Errorf("unknown action %s", action.ID)
+}
+
+func (s sample) Perform(ctx context.Context, action plugins.Action, executor plugins.Hands) (plugins.Result, error) {
+	if s.perform != nil {
+		return s.perform(ctx, action, executor)
+	}
+	return plugins.Result{}, fmt.Errorf("unknown action %s", action.ID)
+}
+
+func sampleScript(t *testing.T) *transcript.Transcript {
+	t.Helper()
+	return Open(t, "testdata/sample.mqt")
+}
+
+type querierFunc func(context.Context, mq.Question) (mq.Answer, error)
+
+func (f querierFunc) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) { return f(ctx, q) }
+
+func TestConform(t *testing.T) { Conform(t, sample{}, Options{Transcript: sampleScript(t)}) }
+
 func TestPlanRecordsEverything(t *testing.T) {
-	plugin := withPlanHook(func(ctx context.Context, r plugins.Request, host plugins.Host, plan *plugins.Plan) error {
+	plugin := sample{plan: func(ctx context.Context, host plugins.Host) {
 		host.Progress(1, 2, "half")
 		log := host.Log().With("queue", "Q1")
 		log.Debug("looked at", "depth", 5)
@@ -22,8 +91,7 @@ func TestPlanRecordsEverything(t *testing.T) {
 			t.Errorf("the query was not refused: %v", err)
 		}
 		host.Progress(2, 2, "all")
-		return nil
-	})
+	}}
 	outcome := Plan(t, plugin, sampleScript(t), map[string]any{"percent": int64(7)})
 	if outcome.Err != nil || len(outcome.Plan.Objects) != 2 || outcome.Plan.Objects[0].Facts["depth"] != "5" {
 		t.Errorf("%v, %v", outcome.Plan, outcome.Err)
@@ -51,15 +119,16 @@ func TestPlanRecordsEverything(t *testing.T) {
 }
 
 func TestPanicFailsOnlyTheCall(t *testing.T) {
-	shouldPanic := true
-	plugin := withPlan(func(*plugins.Plan) {
+	shouldPanic, line := true, 0
+	plugin := sample{plan: func(context.Context, plugins.Host) {
 		if shouldPanic {
+			_, _, line, _ = runtime.Caller(0)
 			panic("out of queues")
 		}
-	})
+	}}
 	started, request := Start(t, plugin), Request(t, plugin, sampleScript(t), nil)
 	outcome := started.Plan(t.Context(), request, sampleScript(t).Player())
-	if remote := new(wire.Error); !errors.As(outcome.Err, &remote) || !remote.Panic || !strings.Contains(remote.Text, "panic in Plan: out of queues (try_test.go:60)") {
+	if remote := new(wire.Error); !errors.As(outcome.Err, &remote) || !remote.Panic || !strings.Contains(remote.Text, fmt.Sprintf("panic in Plan: out of queues (plugintest_test.go:%d)", line+1)) {
 		t.Errorf("got %v", outcome.Err)
 	}
 	shouldPanic = false
@@ -71,7 +140,14 @@ func TestPanicFailsOnlyTheCall(t *testing.T) {
 // A query's error keeps its type on the way to the plugin and back.
 func TestQueryErrorsRoundTrip(t *testing.T) {
 	request := Request(t, sample{}, sampleScript(t), nil)
-	for name, failure := range queryFailures {
+	for name, failure := range map[string]func(mq.Question) error{
+		"unanswered": func(q mq.Question) error { return &mq.NotAnswered{Question: q} },
+		"refused":    func(q mq.Question) error { return &mq.Refused{Question: q, Why: "not allowed"} },
+		"failed": func(q mq.Question) error {
+			return &mq.Failed{Question: q, Body: []byte("AMQ8146E: IBM MQ queue manager not available.\n")}
+		},
+		"timed out": func(q mq.Question) error { return &mq.TimedOut{Question: q, After: time.Minute} },
+	} {
 		want := failure(mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS ALL"})
 		outcome := Start(t, sample{}).Plan(t.Context(), request, querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
 			return mq.Answer{}, failure(q)
@@ -89,10 +165,7 @@ func TestQueryErrorsRoundTrip(t *testing.T) {
 func TestCancelPlan(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	plugin := sample{onQueryError: func(err error) error {
-		ended <- err
-		return err
-	}}
+	plugin := sample{onQueryError: func(err error) { ended <- err }}
 	outcome := Start(t, plugin).Plan(ctx, Request(t, plugin, sampleScript(t), nil), querierFunc(func(ctx context.Context, _ mq.Question) (mq.Answer, error) {
 		cancel()
 		<-ctx.Done()
@@ -125,7 +198,7 @@ func TestPerformSendsItsCommandOnly(t *testing.T) {
 		t.Errorf("%v, %v, sent %q", outcome.Result, outcome.Err, sent)
 	}
 	outcome = Start(t, sample{}).Confirm(t.Context(), plugins.Action{ID: "8"}, nil)
-	if outcome.Err == nil || !strings.Contains(outcome.Err.Error(), "8 is no action") {
+	if outcome.Err == nil || !strings.Contains(outcome.Err.Error(), "unknown action 8") {
 		t.Errorf("%v, %v", outcome.Result, outcome.Err)
 	}
 }

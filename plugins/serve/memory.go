@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/mqhk/mqhk/plugins"
@@ -68,3 +70,7 @@ func (m *InMemory) Stop(timeout time.Duration) error {
 		return fmt.Errorf("a plugin call did not return within %s", timeout)
 	}
 }
+
+// IsDeadlineExceeded reports whether a call on InMemory.Client timed out. The stream can
+// detect this before the call's context does.
+func IsDeadlineExceeded(err error) bool { return status.Code(err) == codes.DeadlineExceeded }

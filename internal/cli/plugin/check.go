@@ -17,7 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/plugintest"
+	"github.com/mqhk/mqhk/plugins/conformance"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -51,15 +51,15 @@ Nothing is asked of any system.`,
 
 // checkedPlugin is the result.
 type checkedPlugin struct {
-	Plugin  string               `json:"plugin"`
-	Version string               `json:"version"`
-	SHA256  string               `json:"sha256"`
-	Passed  bool                 `json:"passed"`
-	Checks  []plugintest.Verdict `json:"checks"`
+	Plugin  string                `json:"plugin"`
+	Version string                `json:"version"`
+	SHA256  string                `json:"sha256"`
+	Passed  bool                  `json:"passed"`
+	Checks  []conformance.Verdict `json:"checks"`
 }
 
 func (a *app) pluginCheck(ctx context.Context, binary string, c trial) error {
-	subject, options := a.subject(binary), plugintest.Options{Tree: c.tree}
+	subject, options := a.subject(binary), conformance.Options{Tree: c.tree}
 	if subject.source.Path != "" {
 		options.Taken = a.Builtins.Names()
 	}
@@ -79,11 +79,11 @@ func (a *app) pluginCheck(ctx context.Context, binary string, c trial) error {
 			return errors.Join(cliutil.Usage(err), stopped)
 		}
 	} // else the first check says why not
-	checked.Checks = plugintest.Try(ctx, subject, options)
+	checked.Checks = conformance.Try(ctx, subject, options)
 	if err := ctx.Err(); err != nil {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
-	checked.Passed = !slices.ContainsFunc(checked.Checks, func(v plugintest.Verdict) bool { return v.State == plugintest.Failed })
+	checked.Passed = !slices.ContainsFunc(checked.Checks, func(v conformance.Verdict) bool { return v.State == conformance.Failed })
 	if err := a.PrintResult(checked, func() string { return checkedText(checked) }); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func checkedText(checked checkedPlugin) string {
 		fmt.Fprintf(&b, "%s %s, SHA-256 %s\n\n", checked.Plugin, checked.Version, checked.SHA256)
 	}
 	means := make(map[string]string)
-	for _, check := range plugintest.Checks() {
+	for _, check := range conformance.Checks() {
 		means[check.Name] = check.Fails
 	}
 	for _, v := range checked.Checks {
@@ -126,7 +126,7 @@ func checkedText(checked checkedPlugin) string {
 		for _, problem := range v.Problems {
 			fmt.Fprintf(&b, "    %s\n", strings.ReplaceAll(problem, "\n", "\n    "))
 		}
-		if v.State == plugintest.Failed {
+		if v.State == conformance.Failed {
 			fmt.Fprintf(&b, "  What that means: %s\n", means[v.Check])
 		}
 	}
@@ -136,7 +136,7 @@ func checkedText(checked checkedPlugin) string {
 // subject finds what is to be tried: a built-in plugin, or a file.
 func (a *app) subject(binary string) hostSubject {
 	s := hostSubject{settings: pluginhost.Settings{
-		StopLimit: 2 * plugintest.EndLimit, // the checks see whether it was late
+		StopLimit: 2 * conformance.EndLimit, // the checks see whether it was late
 		Log:       a.Log.Handler(),
 	}}
 	if slices.Contains(a.Builtins.Names(), binary) {
@@ -158,7 +158,7 @@ type hostSubject struct {
 }
 
 // Start starts it as a process.
-func (s hostSubject) Start(ctx context.Context, options plugintest.StartOptions) (plugintest.Running, error) {
+func (s hostSubject) Start(ctx context.Context, options conformance.StartOptions) (conformance.Running, error) {
 	s.settings.Stdout = options.Stdout
 	process, err := pluginhost.Start(ctx, s.source, s.settings)
 	if err != nil {
@@ -181,21 +181,21 @@ func (p checkedProcess) Gone() bool {
 }
 
 // Plan has the plugin plan.
-func (p checkedProcess) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, events plugintest.Events) (plugins.Plan, error) {
+func (p checkedProcess) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, events conformance.Events) (plugins.Plan, error) {
 	return p.Process.Plan(ctx, request, asker, heard(events))
 }
 
 // Confirm asks whether an action was done.
-func (p checkedProcess) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, events plugintest.Events) (plugins.Result, error) {
+func (p checkedProcess) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, events conformance.Events) (plugins.Result, error) {
 	return p.Process.Confirm(ctx, action, asker, heard(events))
 }
 
 // Perform has the plugin do its own action.
-func (p checkedProcess) Perform(ctx context.Context, action plugins.Action, asker mq.Asker, do plugintest.Do, events plugintest.Events) (plugins.Result, error) {
+func (p checkedProcess) Perform(ctx context.Context, action plugins.Action, asker mq.Asker, do conformance.Do, events conformance.Events) (plugins.Result, error) {
 	return p.Process.Perform(ctx, action, asker, pluginhost.Do(do), heard(events))
 }
 
-func heard(events plugintest.Events) pluginhost.Events {
+func heard(events conformance.Events) pluginhost.Events {
 	handler := events.Log
 	if handler == nil {
 		handler = slog.DiscardHandler

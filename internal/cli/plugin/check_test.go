@@ -21,7 +21,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/plugintest"
+	"github.com/mqhk/mqhk/plugins/conformance"
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
@@ -86,7 +86,7 @@ func TestBuiltinsConform(t *testing.T) {
 			}
 			tried++
 			t.Run(name+"/"+filepath.Base(sample.script), func(t *testing.T) {
-				options := plugintest.Options{Transcript: openTranscript(t, sample.script), Settings: sample.settings, Tree: "template", Rounds: testrun.Pick(1, 5)}
+				options := conformance.Options{Transcript: openTranscript(t, sample.script), Settings: sample.settings, Tree: "template", Rounds: testrun.Pick(1, 5)}
 				mayBeSkipped := []string{"perform", "actions", "findings"}
 				if _, ok := plugin.(plugins.Confirmer); !ok {
 					mayBeSkipped = append(mayBeSkipped, "confirm")
@@ -94,14 +94,16 @@ func TestBuiltinsConform(t *testing.T) {
 				if len(plugin.Describe().Schema.Fields) == 0 {
 					mayBeSkipped = append(mayBeSkipped, "schema")
 				}
-				var verdicts []plugintest.Verdict
+				var verdicts []conformance.Verdict
 				if !testrun.Nightly() { // run all checks in memory, and only a few on processes
-					synctest.Test(t, func(t *testing.T) { verdicts = plugintest.Try(t.Context(), plugintest.InMemory(plugin), options) })
+					synctest.Test(t, func(t *testing.T) {
+						verdicts = conformance.Try(t.Context(), conformance.InMemory(plugin, io.Discard), options)
+					})
 					options.Only = []string{"plan", "standard-output"}
 				}
-				verdicts = append(verdicts, plugintest.Try(t.Context(), newTestApp().subject(name), options)...)
+				verdicts = append(verdicts, conformance.Try(t.Context(), newTestApp().subject(name), options)...)
 				for _, v := range verdicts {
-					if v.State == plugintest.Failed || v.State == plugintest.Skipped && !slices.Contains(mayBeSkipped, v.Check) {
+					if v.State == conformance.Failed || v.State == conformance.Skipped && !slices.Contains(mayBeSkipped, v.Check) {
 						t.Errorf("%s %s: %q %s", v.Check, v.State, v.Problems, v.Why)
 					}
 				}
@@ -177,13 +179,13 @@ func TestSpoiltProcessesFail(t *testing.T) {
 			t.Parallel()
 			subject := hostSubject{
 				source:   pluginhost.Source{Args: []string{"plugin-serve", spoiltPrefix + how}},
-				settings: pluginhost.Settings{StopLimit: 2 * plugintest.EndLimit},
+				settings: pluginhost.Settings{StopLimit: 2 * conformance.EndLimit},
 			}
-			verdicts := plugintest.Try(t.Context(), subject, plugintest.Options{Transcript: script, Limit: time.Minute, Only: []string{want.check}})
-			if len(verdicts) != 2 || verdicts[0].State != plugintest.Passed {
+			verdicts := conformance.Try(t.Context(), subject, conformance.Options{Transcript: script, Limit: time.Minute, Only: []string{want.check}})
+			if len(verdicts) != 2 || verdicts[0].State != conformance.Passed {
 				t.Fatalf("%+v", verdicts)
 			}
-			if v := verdicts[1]; v.State != plugintest.Failed || !strings.Contains(strings.Join(v.Problems, "\n"), want.says) {
+			if v := verdicts[1]; v.State != conformance.Failed || !strings.Contains(strings.Join(v.Problems, "\n"), want.says) {
 				t.Errorf("%s %s: %q, want %q", v.Check, v.State, v.Problems, want.says)
 			}
 		})
