@@ -8,9 +8,12 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // pollInterval is the time between checks of a running backup. Each check issues several
@@ -163,4 +166,137 @@ func firstCritical(g *zos.Group) string {
 		}
 	}
 	return ""
+}
+
+// baseline records the group's state at the time an action was planned. It is stored in
+// the action's Items, because nothing else survives a crashed run. It omits the planning
+// time so that, while nothing changes, a later plan produces the same action and the
+// agent does not resend one whose outcome is unknown.
+type baseline struct {
+	group   string
+	members []string
+	zone    string
+
+	backup      zos.Backup // the last backup; QueueManager is empty if there was none
+	lastFailure string     // time of the last backup failure message
+
+	logs []string // for ARCHIVE LOG: the current active log data sets
+}
+
+// Keys of the action's items. A backup is identified by its member and RBA range, not by
+// its time. The time only orders backups taken by different members.
+const (
+	itemGroup   = "group"
+	itemMembers = "members"
+	itemZone    = "zone"
+	itemMember  = "qmname"
+	itemStart   = "bkupsrba"
+	itemEnd     = "bkuperba"
+	itemEnded   = "ended"
+	itemFailed  = "failed"
+	itemLogs    = "writing"
+)
+
+func (b baseline) items() []string {
+	return recoverypoint.EncodeItems(itemGroup, b.group, itemMembers, strings.Join(b.members, ","), itemZone, b.zone,
+		itemMember, b.backup.QueueManager, itemStart, b.backup.Start.String(), itemEnd, b.backup.End.String(),
+		itemEnded, formatStamp(b.backup.EndedAt), itemFailed, b.lastFailure, itemLogs, strings.Join(b.logs, ","))
+}
+
+// parseBaseline is the inverse of [baseline.items].
+func parseBaseline(items []string) (baseline, error) {
+	values := recoverypoint.DecodeItems(items)
+	b := baseline{group: values[itemGroup], zone: values[itemZone], lastFailure: values[itemFailed]}
+	if b.group == "" {
+		return baseline{}, fmt.Errorf("the action does not name a queue-sharing group")
+	}
+	b.members, b.logs = splitList(values[itemMembers]), splitList(values[itemLogs])
+	if b.backup.QueueManager = values[itemMember]; b.backup.QueueManager == "" {
+		return b, nil
+	}
+	b.backup.Known = true
+	var err error
+	if b.backup.Start, err = bsds.ParseRBA(values[itemStart]); err != nil {
+		return baseline{}, fmt.Errorf("parsing the backup start RBA recorded in the action: %w", err)
+	}
+	if b.backup.End, err = bsds.ParseRBA(values[itemEnd]); err != nil {
+		return baseline{}, fmt.Errorf("parsing the backup end RBA recorded in the action: %w", err)
+	}
+	if values[itemEnded] == "" { // the end time was unknown
+		return b, nil
+	}
+	if b.backup.EndedAt, err = mq.ParseStamp(values[itemEnded]); err != nil {
+		return baseline{}, fmt.Errorf("parsing the backup time recorded in the action: %w", err)
+	}
+	return b, nil
+}
+
+func splitList(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, ",")
+}
+
+func (b baseline) target() mq.Target {
+	return mq.Target{Name: b.group, Platform: mq.ZOS, Group: true, Members: b.members, Zone: b.zone}
+}
+
+// failureMessages returns a member's messages, in order, that a backup of a structure
+// failed or was refused because the structure was in use.
+func failureMessages(g *zos.Group, structure, member string) []zos.Event {
+	var found []zos.Event
+	for _, e := range g.EventsOf("CSQE106", "CSQE101") {
+		if e.Structure == structure && e.Member == member && !e.At.IsZero() {
+			found = append(found, e)
+		}
+	}
+	return found
+}
+
+// lastFailureTime returns the formatted time of the newest failure message, or "".
+func lastFailureTime(g *zos.Group, structure, member string) string {
+	newest := mq.Stamp{}
+	for _, e := range failureMessages(g, structure, member) {
+		if e.At.After(newest.Time) {
+			newest = e.At
+		}
+	}
+	return formatStamp(newest)
+}
+
+// formatStamp formats a timestamp for an action item, or returns "" if it is zero.
+func formatStamp(s mq.Stamp) string {
+	if s.IsZero() {
+		return ""
+	}
+	return s.Format(stampLayout)
+}
+
+// stampLayout keeps full precision and sorts chronologically as a string.
+const stampLayout = "2006-01-02T15:04:05.000"
+
+// cause explains a reason code of CSQE106E.
+type cause struct{ meaning, remedy string }
+
+// causes lists the reason codes of failed backups (IBM MQ reason codes X'C5' and X'D1',
+// APAR PH56833, IBM technote 707913). None is retried within the run: the cause must be
+// fixed first.
+var causes = map[string]cause{
+	"00C50D00": {"a shared message data set is unavailable", "issue START SMDSCONN(*) CFSTRUCT({structure}) CMDSCOPE({member}), and see CSQE222E for why the allocation failed"},
+	"00C50006": {"the queue manager is not connected to Db2", "check Db2, and issue RESUME QMGR FACILITY(DB2) if the connection was suspended"},
+	"00C50012": {"the structure is full", "drain its queues or enlarge it"},
+	"00C50014": {"Db2 returned an error", "check the Db2 messages (CSQ5*)"},
+	"00C50050": {"a recovery is running", "wait until it ends (CSQE131I)"},
+	"00C5005B": {"the BSDS of another member could not be read", "check SHAREOPTIONS(2 3) and the READ authority of {member} on every member's BSDS and logs"},
+	"00C50064": {"the coupling facility does not support the level", "check the coupling facility that holds the structure"},
+	"00C510AB": {"not enough private storage; a backup needs 63 MB", "enlarge the region of {member} (message data in Db2 is read in blocks of 63 MB, and intra-group queuing takes 100 MB)"},
+}
+
+func explainReason(reason, structure, member string) string {
+	c, ok := causes[strings.ToUpper(reason)]
+	if !ok {
+		return fmt.Sprintf("reason %s; see the IBM MQ documentation", orNotKnown(reason))
+	}
+	return fmt.Sprintf("%s: %s; to fix: %s", reason, c.meaning, strings.NewReplacer("{structure}", structure, "{member}", member).Replace(c.remedy))
 }

@@ -1,10 +1,14 @@
 package cfbackup
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
@@ -86,4 +90,125 @@ func (rc *readinessChecker) checkLogFrom(log *logmap.Map, from bsds.LRSN) logRea
 	rc.checkExpiration(log, a.Cover, &read)
 	rc.reads[key] = read
 	return read
+}
+
+// checkExpiration records a risk if a needed log range exists only in archive data sets
+// that expire before the next backup or have already expired.
+func (rc *readinessChecker) checkExpiration(l *logmap.Map, needed bsds.Cover, read *logRead) {
+	if rc.clock.now.IsZero() {
+		return
+	}
+	next := rc.clock.toStamp(rc.clock.now.Add(rc.options.interval))
+	read.expires = map[string]time.Time{}
+	for _, place := range needed.Archives {
+		if on, ok := logmap.Expires(l.Entry(place.Log.DataSet)); ok && !on.After(next.Time) {
+			read.expires[place.Log.DataSet] = on
+		}
+	}
+	if len(read.expires) == 0 {
+		return
+	}
+	remaining := l.Filter(func(state logmap.State, log *bsds.Log) bool {
+		_, expires := read.expires[log.DataSet]
+		return state != logmap.Missing && !expires
+	})
+	cover, _ := remaining.Cover(needed.Range.From, needed.Range.To)
+	if len(cover.Gaps) == 0 {
+		read.expires = nil
+		return
+	}
+	for _, place := range l.Print.Holding(cover.Gaps[0].From) {
+		if date, expires := read.expires[place.Log.DataSet]; expires {
+			read.risks = append(read.risks, fmt.Sprintf("%s of %s expires on %s, before the next backup", place.Log.DataSet, l.Member.Name, date.Format(time.DateOnly)))
+			return
+		}
+	}
+}
+
+// lifetime is one limit on how long a member's archive logs remain usable.
+type lifetime struct {
+	duration time.Duration
+	source   string
+}
+
+// lifetimes returns the limits on the life of a member's archive logs: ARCRETN and the
+// capacity of the BSDS.
+func lifetimes(m zos.Member, now time.Time) []lifetime {
+	var found []lifetime
+	if days := m.ArchiveRetention(); days.Known && (days.Value > 0 || days.Value == 0 && !cataloguedOnDisk(m)) {
+		found = append(found, lifetime{time.Duration(min(days.Value, 36500)) * day, fmt.Sprintf("ARCRETN(%d)", days.Value)})
+	}
+	inventory := logmap.ArchiveRateOf(&m, now)
+	if lasts, ok := inventory.Lifetime(); ok {
+		capacity := cmp.Or(inventory.Capacity.Value, bsds.MostArchives)
+		found = append(found, lifetime{lasts, fmt.Sprintf("a BSDS that holds %d archive logs, at %.1f an hour,", capacity, inventory.PerHour)})
+	}
+	return found
+}
+
+// cataloguedOnDisk reports whether a member catalogs its archive logs and has none on
+// tape. With ARCRETN(0) such data sets have no expiration date and stay until they are
+// deleted, whereas a tape may be scratched at once.
+func cataloguedOnDisk(m zos.Member) bool {
+	return m.Archive.Flag("CATALOG") == zos.Yes &&
+		!slices.ContainsFunc(m.Archives.NonVSAM, func(entry idcams.NonVSAM) bool { return !entry.Migrated() && entry.OnTape() != idcams.No })
+}
+
+// retentionRisks lists the members whose archive logs do not last until the structure's
+// next backup. For ARCRETN this needs no BSDS.
+func (rc *readinessChecker) retentionRisks(s zos.Structure) []string {
+	age, known := rc.clock.age(s.Backup.EndedAt)
+	if !known {
+		return nil
+	}
+	var risks []string
+	for _, name := range rc.neededMembers(s) {
+		risks = append(risks, shortLifetimes(name, rc.lifetimes[name], age+rc.options.interval)...)
+	}
+	return risks
+}
+
+// shortLifetimes describes the limits that are shorter than needed, which is the time
+// from the last backup to the next.
+func shortLifetimes(name string, limits []lifetime, needed time.Duration) []string {
+	var risks []string
+	for _, l := range limits {
+		if l.duration < needed {
+			risks = append(risks, fmt.Sprintf("%s keeps the archive logs of %s for %s; they are needed for %s, until the next backup", l.source, name, formatDuration(l.duration), formatDuration(needed)))
+		}
+	}
+	return risks
+}
+
+// maxBackupInterval returns the longest advisable backup interval: half the shortest
+// archive log lifetime of any member.
+func maxBackupInterval(g *zos.Group) (time.Duration, bool) {
+	var shortest time.Duration
+	found := false
+	for _, m := range g.Members {
+		for _, l := range lifetimes(m, g.Observed) {
+			if !found || l.duration < shortest {
+				shortest, found = l.duration, true
+			}
+		}
+	}
+	return shortest / 2, found
+}
+
+// formatDuration returns, for example, "30 h", "16.7 h" or "45 min".
+func formatDuration(d time.Duration) string {
+	switch {
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", int64(d.Round(time.Second)/time.Second))
+	case d < time.Hour:
+		return fmt.Sprintf("%d min", int64(d.Round(time.Minute)/time.Minute))
+	case d < 1000*time.Hour:
+		hours := d.Round(6 * time.Minute).Hours()
+		if hours == float64(int64(hours)) {
+			return fmt.Sprintf("%.0f h", hours)
+		}
+		return fmt.Sprintf("%.1f h", hours)
+	default:
+		return fmt.Sprintf("%.0f days", d.Hours()/24)
+	}
 }

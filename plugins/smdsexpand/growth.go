@@ -1,9 +1,13 @@
 package smdsexpand
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // Automatic expansion, as documented for DSEXPAND in DEFINE CFSTRUCT.
@@ -100,4 +104,163 @@ func (g growth) sizeAfter(size, expansions, limit int64) int64 {
 // threshold.
 func sizeToHold(bytes int64) int64 {
 	return bytes/expandPercent*100 + bytes%expandPercent*100/expandPercent + 1
+}
+
+// limits holds the DFSMS limits on a data set (see "DFSMS Using Data Sets"). They are
+// settings because a DFSMS release or a site may change them.
+type limits struct {
+	total            int64 // extents without extent constraint removal
+	onVolume         int64 // extents on one volume
+	volumes          int64 // volumes per data set
+	reserved         int64 // final extents that the system reserves for a multi-extent expansion
+	perExpansion     int64 // extents that one expansion may take
+	maxBytes         int64 // bytes without extended addressability
+	maxBytesExtended int64 // bytes with extended addressability
+}
+
+// headroom describes how far a data set can still grow. The zero value is unknown.
+type headroom struct {
+	known       bool
+	extents     int64 // extents in use
+	left        int64 // extents still available
+	isExhausted bool  // only reserved extents are left
+	maxExtents  int64
+	extentLimit string // describes the limit behind maxExtents
+
+	maxBytes  int64
+	sizeLimit string // describes the limit behind maxBytes
+}
+
+// minExpansions returns how many expansions fit if each takes the most extents possible.
+func (r headroom) minExpansions(l limits) int64 { return r.left / max(1, l.perExpansion) }
+
+// maxExpansions returns how many expansions fit if each takes one extent. These cannot
+// use the reserved extents.
+func (r headroom) maxExpansions(l limits) int64 { return max(0, r.left-l.reserved) }
+
+// placement holds allocation details that the catalog does not show.
+type placement struct {
+	constraintRemoved bool  // the data class has extent constraint removal
+	volumes           int64 // volumes it may use; 0 means those in the catalog
+}
+
+// headroomOf returns a data set's headroom. Where data is missing it assumes the lower
+// limit: no extent constraint removal, no additional volumes and no extended
+// addressability.
+func (l limits) headroomOf(c *idcams.Cluster, p placement) headroom {
+	if c == nil || !c.Extents.Known {
+		return headroom{}
+	}
+	r := headroom{known: true, extents: c.Extents.Value, maxExtents: l.total, extentLimit: fmt.Sprintf("%d in total without extent constraint removal", l.total)}
+	if p.constraintRemoved || c.Constraint == idcams.Yes {
+		r.maxExtents = l.onVolume * l.volumes
+		r.extentLimit = fmt.Sprintf("%d on each of %d volumes with extent constraint removal", l.onVolume, l.volumes)
+	}
+	r.left = max(0, r.maxExtents-r.extents)
+	if onVolumes, count := l.extentsLeftOnVolumes(c, p); onVolumes < r.left {
+		r.left, r.maxExtents = onVolumes, r.extents+onVolumes
+		r.extentLimit = fmt.Sprintf("%d per volume, and it has %s", l.onVolume, humanize.Count(count, "volume"))
+	}
+	r.isExhausted = r.maxExpansions(l) == 0
+	r.maxBytes, r.sizeLimit = l.maxBytes, "its catalog entry does not show EXT-ADDR"
+	if c.Addressable == idcams.Yes || c.Allocated.Value > l.maxBytes {
+		r.maxBytes, r.sizeLimit = l.maxBytesExtended, "maximum data set size"
+	}
+	return r
+}
+
+// extentsLeftOnVolumes returns the extents still available on a data set's volumes, and
+// the number of volumes. A data set never returns to an earlier volume.
+func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, p placement) (left, count int64) {
+	used, last := int64(0), int64(0)
+	for _, v := range c.Volumes {
+		count++
+		if v.Extents.Known && v.Extents.Value > 0 {
+			used, last = used+1, v.Extents.Value
+		}
+	}
+	if used == 0 && c.Extents.Value > 0 { // no per-volume counts: assume that all but the last volume are full
+		used = (c.Extents.Value + l.onVolume - 1) / l.onVolume
+		last = c.Extents.Value - (used-1)*l.onVolume
+	}
+	count = min(max(count, used, p.volumes), max(used, l.volumes))
+	return max(0, l.onVolume-last) + (count-used)*l.onVolume, count
+}
+
+// guaranteedSize returns the size a data set can reach even if every expansion takes the
+// most extents possible. Free space on the volumes is not observed.
+func (r headroom) guaranteedSize(l limits, g growth, size int64) int64 {
+	return g.sizeAfter(size, r.minExpansions(l), r.maxBytes)
+}
+
+// firstLimit describes the limit that the data set reaches first.
+func (r headroom) firstLimit(l limits, g growth, size int64) string {
+	if g.sizeAfter(size, r.maxExpansions(l), r.maxBytes) < r.maxBytes {
+		return r.extentLimit
+	}
+	return r.sizeLimit
+}
+
+// allocatedBytes returns a data set's size from the catalog, or else from its block
+// count.
+func allocatedBytes(d zos.DataSet, block zos.Number) zos.Number {
+	if d.Catalog != nil && d.Catalog.Allocated.Known {
+		return totalSize(d.Catalog.Allocated.Value, 1)
+	}
+	if d.Usage.Total.Known && block.Known {
+		return totalSize(d.Usage.Total.Value, block.Value)
+	}
+	return zos.Number{}
+}
+
+// totalSize multiplies count by size. An implausible result is unknown.
+func totalSize(count, size int64) zos.Number {
+	if count < 0 || size <= 0 || count > maxPlausibleSize/size {
+		return zos.Number{}
+	}
+	return zos.Of(count * size)
+}
+
+// demand is the space a data set will need, according to the forecast or the expect
+// setting.
+type demand struct {
+	bytes      int64
+	source     string
+	expansions int64 // needed to get below the expansion threshold; -1 if unknown or impossible
+	fits       bool  // the data set can certainly grow that far
+}
+
+// expectedDemand returns the demand on a data set. It returns false if the data set need
+// not grow or the data is missing.
+func (s *dataSetState) expectedDemand(c config) (demand, bool) {
+	d := demand{bytes: totalSize(s.outlook.upperBound(), s.blockSize.Value).Value, source: "the forecast peaks at " + humanize.Count(s.outlook.upperBound(), "block")}
+	if !s.outlook.hasForecast || !s.blockSize.Known {
+		d = demand{}
+	}
+	if c.expect > d.bytes {
+		d = demand{bytes: c.expect, source: "it is expected to hold " + recoverypoint.BytesRoundedUp(c.expect)}
+	}
+	if d.bytes <= 0 || d.bytes > maxPlausibleSize || !s.size.Known || s.size.Value <= 0 {
+		return demand{}, false
+	}
+	wanted := sizeToHold(d.bytes)
+	if s.size.Value >= wanted {
+		return demand{}, false
+	}
+	d.expansions, d.fits = -1, s.expansionBlocker() == ""
+	if !s.hasGrowth || !s.headroom.known {
+		return d, true
+	}
+	d.fits = d.fits && s.headroom.guaranteedSize(c.limits, s.growth, s.size.Value) >= wanted
+	if wanted <= c.limits.maxBytesExtended {
+		d.expansions = s.growth.expansionsToExceed(s.size.Value, wanted-1)
+	}
+	return d, true
+}
+
+func (d demand) String() string {
+	if d.expansions < 0 {
+		return d.source
+	}
+	return fmt.Sprintf("%s, which requires %s", d.source, humanize.Count(d.expansions, "expansion"))
 }

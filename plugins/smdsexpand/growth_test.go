@@ -1,11 +1,13 @@
 package smdsexpand
 
 import (
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/plugins/schema"
 )
 
 // Sizes are in cylinders.
@@ -92,5 +94,135 @@ func TestGrowthOf(t *testing.T) {
 	}
 	if _, known := growthOf(nil); known {
 		t.Error("growth is known without a catalog entry")
+	}
+}
+
+func defaultConfig(tb testing.TB) config {
+	tb.Helper()
+	value, err := schema.New(configSchema(), nil)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return configOf(value)
+}
+
+// entryOnVolumes returns a catalog entry with the given extents per volume; 0 is a
+// candidate volume.
+func entryOnVolumes(extents ...int64) *idcams.Cluster {
+	c := &idcams.Cluster{Extents: idcams.Number{Known: true}}
+	for _, n := range extents {
+		c.Extents.Value += n
+		c.Volumes = append(c.Volumes, idcams.Volume{Extents: idcams.Number{Value: n, Known: n > 0}})
+	}
+	return c
+}
+
+// entryWithExtents returns a catalog entry that lists no volumes.
+func entryWithExtents(extents int64) *idcams.Cluster {
+	return &idcams.Cluster{Extents: idcams.Number{Value: extents, Known: true}}
+}
+
+// DFSMS allows 255 extents in total and 123 per volume; with extent constraint removal,
+// 123 on each of 59 volumes, or 7257.
+func TestHeadroom(t *testing.T) {
+	constrained := func(c *idcams.Cluster, answer idcams.Answer) *idcams.Cluster { c.Constraint = answer; return c }
+	tests := []struct {
+		name                         string
+		entry                        *idcams.Cluster
+		placement                    placement
+		left, maxExtents             int64
+		minExpansions, maxExpansions int64
+	}{
+		{"250 of 255", entryOnVolumes(123, 123, 4), placement{}, 5, 255, 1, 1},
+		{"250, volumes not printed", entryWithExtents(250), placement{}, 5, 255, 1, 1},
+		{"250, constraint removed", entryOnVolumes(123, 123, 4), placement{constraintRemoved: true, volumes: 59}, 7007, 7257, 1401, 7003},
+		{"250, constraint removed, three volumes", entryOnVolumes(123, 123, 4), placement{constraintRemoved: true}, 119, 369, 23, 115},
+		{"300, constraint not known to be removed", entryOnVolumes(123, 123, 54), placement{volumes: 59}, 0, 255, 0, 0},
+		{"300, constraint removed in the catalog", constrained(entryOnVolumes(123, 123, 54), idcams.Yes), placement{volumes: 59}, 6957, 7257, 1391, 6953},
+		{"one volume", entryOnVolumes(11), placement{}, 112, 123, 22, 108},
+		{"one volume, full", entryOnVolumes(123), placement{}, 0, 123, 0, 0},
+		{"one volume, full, and a candidate", entryOnVolumes(123, 0), placement{}, 123, 246, 24, 119},
+		{"two volumes, the first left early", entryOnVolumes(20, 10), placement{}, 113, 143, 22, 109},
+		{"volumes configured", entryOnVolumes(11), placement{volumes: 4}, 244, 255, 48, 240},
+		{"volumes above the maximum", entryOnVolumes(11), placement{constraintRemoved: true, volumes: 1000}, 7246, 7257, 1449, 7242},
+		{"123, volumes not printed", entryWithExtents(123), placement{}, 0, 123, 0, 0},
+		{"124, volumes not printed", entryWithExtents(124), placement{}, 122, 246, 24, 118},
+		{"251: the last four are reserved", entryOnVolumes(123, 123, 5), placement{}, 4, 255, 0, 0},
+		{"246", entryOnVolumes(123, 123), placement{volumes: 3}, 9, 255, 1, 5},
+	}
+	l := defaultConfig(t).limits
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			r := l.headroomOf(test.entry, test.placement)
+			if !r.known || r.left != test.left || r.maxExtents != test.maxExtents || r.minExpansions(l) != test.minExpansions || r.maxExpansions(l) != test.maxExpansions {
+				t.Errorf("%d left of %d for %d to %d expansions, want %d of %d for %d to %d (%s)",
+					r.left, r.maxExtents, r.minExpansions(l), r.maxExpansions(l), test.left, test.maxExtents, test.minExpansions, test.maxExpansions, r.extentLimit)
+			}
+		})
+	}
+	if l.headroomOf(nil, placement{}).known || l.headroomOf(&idcams.Cluster{}, placement{}).known {
+		t.Error("headroom is known without an extent count")
+	}
+}
+
+// The limit is 4 GB without extended addressability. A larger data set must have it,
+// whatever its catalog entry shows.
+func TestSizeLimit(t *testing.T) {
+	sized := func(allocated int64, answer idcams.Answer) *idcams.Cluster {
+		c := entryOnVolumes(1)
+		c.Allocated, c.Addressable = idcams.Number{Value: allocated, Known: true}, answer
+		return c
+	}
+	tests := []struct {
+		name  string
+		entry *idcams.Cluster
+		want  int64
+	}{
+		{"not shown", sized(1<<30, idcams.Unsaid), 4 << 30},
+		{"not extended", sized(1<<30, idcams.No), 4 << 30},
+		{"EXT-ADDR", sized(1<<30, idcams.Yes), 16 << 40},
+		{"not shown, over 4 GB", sized(5<<30, idcams.Unsaid), 16 << 40},
+	}
+	for _, test := range tests {
+		if got := defaultConfig(t).limits.headroomOf(test.entry, placement{}).maxBytes; got != test.want {
+			t.Errorf("%s: %d, want %d", test.name, got, test.want)
+		}
+	}
+}
+
+func TestMissingDataNeverAddsHeadroom(t *testing.T) {
+	l := defaultConfig(t).limits
+	rapid.Check(t, func(t *rapid.T) {
+		volumes := rapid.SliceOfN(rapid.Int64Range(1, 123), 1, 59).Draw(t, "volumes")
+		candidates := rapid.IntRange(0, 5).Draw(t, "candidates")
+		known := entryOnVolumes(append(volumes, make([]int64, candidates)...)...)
+		p := placement{constraintRemoved: rapid.Bool().Draw(t, "removed"), volumes: rapid.Int64Range(0, 59).Draw(t, "configured volumes")}
+		r := l.headroomOf(known, p)
+		if r.left < 0 || r.minExpansions(l) > r.maxExpansions(l) || r.maxExpansions(l) > r.left {
+			t.Fatalf("%+v: %d to %d", r, r.minExpansions(l), r.maxExpansions(l))
+		}
+		for name, less := range map[string]headroom{
+			"no class":   l.headroomOf(known, placement{volumes: p.volumes}),
+			"no volumes": l.headroomOf(known, placement{constraintRemoved: p.constraintRemoved}),
+		} {
+			if less.left > r.left {
+				t.Fatalf("%s: %d left, with it %d", name, less.left, r.left)
+			}
+		}
+		if r.left > 0 && r.extents+r.left > l.onVolume*l.volumes {
+			t.Fatalf("%+v", r)
+		}
+	})
+}
+
+func TestConfiguredLimits(t *testing.T) {
+	value, err := schema.New(configSchema(), map[string]any{"extents": int64(100), "extents_on_volume": int64(20), "extents_kept": int64(0), "extents_at_once": int64(2)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := configOf(value).limits
+	r := l.headroomOf(entryOnVolumes(20, 20, 20, 15), placement{})
+	if r.left != 5 || r.minExpansions(l) != 2 || r.maxExpansions(l) != 5 || !strings.Contains(r.extentLimit, "20 per volume") {
+		t.Errorf("%+v", r)
 	}
 }

@@ -1,11 +1,15 @@
 package smdsexpand
 
 import (
+	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -116,3 +120,25 @@ func (c config) mayExpand(d zos.DataSet) bool { return slices.Contains(c.expandA
 
 // dataSetKey identifies a data set by structure and owner, whichever member reported it.
 func dataSetKey(d zos.DataSet) string { return d.Structure + "/" + d.Owner }
+
+// Check validates what the schema cannot: data set names and contradictory limits.
+func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Complaint {
+	var diagnostics []plugins.Complaint
+	add := func(path, format string, args ...any) {
+		diagnostics = append(diagnostics, plugins.Complaint{Path: path, Text: fmt.Sprintf(format, args...)})
+	}
+	c := configOf(request.Config)
+	for _, name := range c.expandAgain {
+		structure, owner, ok := strings.Cut(name, "/")
+		if !ok || !mqName.MatchString(structure) || !mqName.MatchString(owner) {
+			add("expand_again", "%q is not STRUCTURE/OWNER, such as APPSTR1/QMA1", name)
+		}
+	}
+	if c.limits.maxBytesExtended < c.limits.maxBytes {
+		add("largest_extended", "must not be less than largest")
+	}
+	if c.volumes > c.limits.volumes {
+		add("volumes", "must not exceed volumes_at_most")
+	}
+	return diagnostics
+}
