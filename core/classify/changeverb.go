@@ -12,11 +12,11 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// verbWords is a command without its parameters: "BACKUP CFSTRUCT", "CHGJRN".
-var verbWords = regexp.MustCompile(`^[A-Z][A-Z0-9]*(?: [A-Z][A-Z0-9]*)?$`)
+// bareVerbPattern matches a command without parameters: "BACKUP CFSTRUCT", "CHGJRN".
+var bareVerbPattern = regexp.MustCompile(`^[A-Z][A-Z0-9]*(?: [A-Z][A-Z0-9]*)?$`)
 
-// ChangeVerbs gives the verbs that [Classify] gives for a [Change], in order. No
-// two languages share one, so a verb alone says which command is meant.
+// ChangeVerbs returns the sorted verbs of all [Change] commands. No two languages share a
+// verb, so the verb alone identifies the command.
 func ChangeVerbs() []Verb {
 	var verbs []Verb
 	for verb, objects := range mqscChanges {
@@ -36,92 +36,90 @@ func ChangeVerbs() []Verb {
 	return slices.Compact(verbs)
 }
 
-// ChangeVerb gives the verb of the change that a person names, as [Classify]
-// gives it: in any case, MQSC with its abbreviations, so that "alt ql" is ALTER
-// QLOCAL. Parameters are no part of a name: they are read each time the command
-// is to be sent. The error says why no change is named so, or why nobody can
-// let it happen.
+// ChangeVerb converts a command name in a policy to the verb that [Classify] returns for
+// it. It ignores case and expands MQSC abbreviations: "alt ql" becomes ALTER QLOCAL. The
+// name must not include parameters, which are checked each time the command is sent. It
+// returns an error if the name is not a change that a task can allow.
 func ChangeVerb(name string) (Verb, error) {
 	folded := Fold(name)
-	if !verbWords.MatchString(folded) {
-		return "", notBare(name)
+	if !bareVerbPattern.MatchString(folded) {
+		return "", notBareError(name)
 	}
 	for _, verb := range []Verb{Verb(folded), mqscPair(folded)} {
 		if slices.Contains(ChangeVerbs(), verb) {
 			return verb, nil
 		}
-		if err := ungrantable(verb); err != nil {
+		if err := checkAllowable(verb); err != nil {
 			return "", err
 		}
 	}
 	if slices.Contains(mqscVerbs, mqscVerb(folded)) {
-		return "", fmt.Errorf("%s of what? Name the object too, as in BACKUP CFSTRUCT", folded)
+		return "", fmt.Errorf("%s has no object; name it too, as in BACKUP CFSTRUCT", folded)
 	}
-	return "", fmt.Errorf("%s is in no table of commands", folded)
+	return "", fmt.Errorf("%s is not on the allow-list", folded)
 }
 
-// mqscPair writes a verb and its object in full.
+// mqscPair expands an abbreviated verb and object.
 func mqscPair(folded string) Verb {
 	verb, object, _ := strings.Cut(folded, " ")
 	command := mqsc.Command{Verb: verb, Params: []mqsc.Param{{Keyword: object}}}
-	spellOut(&command)
+	expandAbbreviations(&command)
 	return Verb(command.Verb + " " + command.Object())
 }
 
-// notBare says what is wrong with a name that is more than a verb. What could
-// not be granted under any name is told first: nobody shall go on to look for
-// the right way to write it.
-func notBare(name string) error {
-	if err := harmful(name, mq.MQSC, mq.CL, mq.CTL, mq.MVS, mq.Job); err != nil {
+// notBareError returns the error for a name that is more than a verb. If the command can
+// never be allowed it says so instead, so that the user does not try other spellings.
+func notBareError(name string) error {
+	if err := checkNotDestructive(name, mq.MQSC, mq.CL, mq.CTL, mq.MVS, mq.Job); err != nil {
 		return err
 	}
 	if controlName(name) != name {
-		return fmt.Errorf("%q: a control command is named without its folder and ending, since the connection knows where it is: rcdmqimg", name)
+		return fmt.Errorf("%q: name a control command without its directory or "+
+			"extension, as in rcdmqimg; the connection supplies the path", name)
 	}
 	return fmt.Errorf("%q: name the command alone, without parameters, as in BACKUP CFSTRUCT or CHGJRN", name)
 }
 
-// ungrantable tells why a command can't be granted that is known to do harm;
-// nil: it is not.
-func ungrantable(verb Verb) error {
+// checkAllowable returns an error if verb is a known command that a task cannot allow.
+func checkAllowable(verb Verb) error {
 	word := string(verb)
-	if err := harmful(word, mq.MQSC, mq.MVS, mq.Job); err != nil {
+	if err := checkNotDestructive(word, mq.MQSC, mq.MVS, mq.Job); err != nil {
 		return err
 	}
 	class, _, err := Classify(mq.MQSC, word)
 	switch {
-	case verb == "SET LOG", slices.Contains(clRelease, word), len(clFreeing[word]) > 0 && len(clChanges[word]) == 0, word == "DELETE":
-		return ungranted(verb, Release)
+	case verb == "SET LOG", slices.Contains(clRelease, word), len(clReleaseOptions[word]) > 0 && len(clChanges[word]) == 0, word == "DELETE":
+		return forbiddenError(verb, Release)
 	case slices.Contains(clNever, word), slices.Contains(controlNever, word):
-		return ungranted(verb, Never)
-	case class == Display, slices.Contains(clShows, word), slices.Contains(clPanels, word), slices.Contains(controlShows, word):
-		return fmt.Errorf("%s changes nothing: a plugin may ask it without being allowed to", verb)
+		return forbiddenError(verb, Never)
+	case class == Display, slices.Contains(clDisplays, word), slices.Contains(clPanels, word), slices.Contains(controlDisplays, word):
+		return fmt.Errorf("%s changes nothing, so a plugin needs no permission for it", verb)
 	case slices.Contains(clWrappers, word), slices.Contains(controlWrappers, word):
-		return fmt.Errorf("%s runs another command, which is not read: that is refused, whoever plans it", verb)
-	case slices.Contains(controlRemoves, word):
-		return fmt.Errorf("%s works on files: a log piece goes only as the action delete of a segment", verb)
+		return fmt.Errorf("%s runs another command, which cannot be checked, so it is always refused", verb)
+	case slices.Contains(controlFileCommands, word):
+		return fmt.Errorf("%s operates on files; log segments can be removed only by a delete action", verb)
 	case clRefused[word] != "":
-		return fmt.Errorf("%s is refused, whoever plans it: %s", verb, clRefused[word])
+		return fmt.Errorf("%s is always refused: %s", verb, clRefused[word])
 	case mqscRefused[word] != "":
-		return err // which says why
+		return err // from Classify, with the reason
 	}
 	return nil
 }
 
-// harmful tells whether a text is a release, or never given, in one of the
-// languages.
-func harmful(text string, languages ...mq.Language) error {
+// checkNotDestructive returns an error if text is a Release or Never command in any of
+// the languages.
+func checkNotDestructive(text string, languages ...mq.Language) error {
 	for _, language := range languages {
 		if class, verb, _ := Classify(language, text); class == Release || class == Never {
-			return ungranted(verb, class)
+			return forbiddenError(verb, class)
 		}
 	}
 	return nil
 }
 
-func ungranted(verb Verb, class Class) error {
+func forbiddenError(verb Verb, class Class) error {
 	if class == Release {
-		return fmt.Errorf("%s lets log pieces go: that is never a command, only the action delete or mark-archived of a segment", verb)
+		return fmt.Errorf("%s releases log segments, which only a delete or mark-archived action may do", verb)
 	}
-	return errors.New(string(verb) + " is never given automatically, whoever plans it: a person gives it")
+	return errors.New(string(verb) + " is never run automatically; an operator must run it")
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// What a person may write for a command that a task allows, and what it is.
 func TestChangeVerb(t *testing.T) {
 	for name, want := range map[string]Verb{
 		"BACKUP CFSTRUCT": "BACKUP CFSTRUCT", "backup cfstruct": "BACKUP CFSTRUCT", "  Backup\tCfstruct ": "BACKUP CFSTRUCT",
@@ -23,36 +22,34 @@ func TestChangeVerb(t *testing.T) {
 	}
 }
 
-// What no task can allow, with the reason: releases, what only a person gives,
-// wrappers, and whatever is in no table.
 func TestChangeVerbRefuses(t *testing.T) {
-	for name, why := range map[string]string{
-		"DLTJRNRCV":                      "lets log pieces go",
-		"dltjrnrcv jrnrcv(a/b)":          "lets log pieces go",
-		"SET LOG":                        "lets log pieces go",
-		"SET LOG ARCHIVED(S0000001.LOG)": "lets log pieces go",
-		"DLTOBJ":                         "lets log pieces go",
-		"DELETE":                         "lets log pieces go",
-		"RECOVER CFSTRUCT":               "a person gives it",
-		"rec cfstruct":                   "a person gives it",
-		"RECOVER CFSTRUCT TYPE(PURGE)":   "a person gives it",
-		"RESET CFSTRUCT":                 "a person gives it",
-		"RESET SMDS":                     "a person gives it",
-		"STOP SMDSCONN":                  "a person gives it",
-		"SUSPEND QMGR LOG":               "a person gives it",
-		"RESUME QMGR LOG":                "a person gives it",
-		"SETXCF FORCE":                   "a person gives it",
-		"CSQ5PQSG FORCE":                 "a person gives it",
-		"HIGHRBA":                        "a person gives it",
-		"RESET QMGR TYPE(ARCHLOG)":       "a person gives it",
-		"R 12,Y":                         "a person gives it",
-		"RCRMQMOBJ":                      "a person gives it",
-		"rcrmqobj":                       "a person gives it",
-		"/opt/mqm/bin/rcrmqobj":          "a person gives it",
+	for name, wantErr := range map[string]string{
+		"DLTJRNRCV":                      "releases log segments",
+		"dltjrnrcv jrnrcv(a/b)":          "releases log segments",
+		"SET LOG":                        "releases log segments",
+		"SET LOG ARCHIVED(S0000001.LOG)": "releases log segments",
+		"DLTOBJ":                         "releases log segments",
+		"DELETE":                         "releases log segments",
+		"RECOVER CFSTRUCT":               "an operator must run it",
+		"rec cfstruct":                   "an operator must run it",
+		"RECOVER CFSTRUCT TYPE(PURGE)":   "an operator must run it",
+		"RESET CFSTRUCT":                 "an operator must run it",
+		"RESET SMDS":                     "an operator must run it",
+		"STOP SMDSCONN":                  "an operator must run it",
+		"SUSPEND QMGR LOG":               "an operator must run it",
+		"RESUME QMGR LOG":                "an operator must run it",
+		"SETXCF FORCE":                   "an operator must run it",
+		"CSQ5PQSG FORCE":                 "an operator must run it",
+		"HIGHRBA":                        "an operator must run it",
+		"RESET QMGR TYPE(ARCHLOG)":       "an operator must run it",
+		"R 12,Y":                         "an operator must run it",
+		"RCRMQMOBJ":                      "an operator must run it",
+		"rcrmqobj":                       "an operator must run it",
+		"/opt/mqm/bin/rcrmqobj":          "an operator must run it",
 		"CALL":                           "runs another command",
 		"SBMJOB":                         "runs another command",
 		"runmqsc":                        "runs another command",
-		"rm":                             "works on files",
+		"rm":                             "operates on files",
 		"ENDMQM":                         "ends the queue manager",
 		"STOP QMGR":                      "ends the queue manager",
 		"DELETE CFSTRUCT":                "backups",
@@ -61,33 +58,33 @@ func TestChangeVerbRefuses(t *testing.T) {
 		"DSPMQMSTS":                      "changes nothing",
 		"WRKJRNA":                        "changes nothing",
 		"dspmq":                          "changes nothing",
-		"BACKUP":                         "of what?",
-		"FROB":                           "in no table",
-		"ALTER WIDGET":                   "in no table",
-		"RES CFSTRUCT":                   "in no table",
-		"/opt/mqm/bin/rcdmqimg":          "without its folder",
-		"rcdmqimg.exe":                   "without its folder",
+		"BACKUP":                         "has no object",
+		"FROB":                           "not on the allow-list",
+		"ALTER WIDGET":                   "not on the allow-list",
+		"RES CFSTRUCT":                   "not on the allow-list",
+		"/opt/mqm/bin/rcdmqimg":          "without its directory",
+		"rcdmqimg.exe":                   "without its directory",
 		"BACKUP CFSTRUCT(A)":             "without parameters",
 		"DELETE QLOCAL(A)":               "without parameters",
 		"BACKUP CFSTRUCT EXCLINT":        "without parameters",
 		"*":                              "without parameters",
 		"":                               "without parameters",
-		"CHGJRN\nDLTJRNRCV":              "in no table",
+		"CHGJRN\nDLTJRNRCV":              "not on the allow-list",
 		"CHGJRN;DLTJRNRCV":               "without parameters",
 	} {
-		if got, err := ChangeVerb(name); got != "" || err == nil || !strings.Contains(err.Error(), why) {
-			t.Errorf("%q is %q, %v; want %q", name, got, err, why)
+		if got, err := ChangeVerb(name); got != "" || err == nil || !strings.Contains(err.Error(), wantErr) {
+			t.Errorf("%q is %q, %v; want %q", name, got, err, wantErr)
 		}
 	}
 }
 
-// Every verb names itself, no two languages share one, and none is a release or
-// never given, in whatever language it is read.
+// Every change verb resolves to itself, belongs to one language, and is not Release or
+// Never in any language.
 func TestChangeVerbs(t *testing.T) {
 	verbs := ChangeVerbs()
 	for _, want := range []Verb{"BACKUP CFSTRUCT", "CHGJRN", "RCDMQIMG", "RCDMQMIMG"} {
 		if !slices.Contains(verbs, want) {
-			t.Errorf("%s is no change", want)
+			t.Errorf("%s is missing", want)
 		}
 	}
 	for _, verb := range verbs {
@@ -105,7 +102,7 @@ func TestChangeVerbs(t *testing.T) {
 		}
 		for _, language := range mq.Languages() {
 			if language == mq.IDCAMS {
-				continue // there every DELETE is one, and none is a command that is sent
+				continue // every IDCAMS DELETE is a Release, and IDCAMS changes are never sent
 			}
 			if class, _, _ := Classify(language, string(verb)); class == Release || class == Never {
 				t.Errorf("%s of %s is a %s", verb, language, class)
@@ -114,9 +111,8 @@ func TestChangeVerbs(t *testing.T) {
 	}
 }
 
-// However a command is written, its verb is the one that a task allows: a
-// comment, a continued line, lower case and an abbreviation change nothing.
-func TestClassifyGivesTheVerbThatIsAllowed(t *testing.T) {
+// Comments, continuation lines, case and abbreviations do not affect the verb.
+func TestClassifyNormalizesChangeVerb(t *testing.T) {
 	for text, want := range map[mq.Question]Verb{
 		{Language: mq.MQSC, Text: "backup cfstruct(APPL1)"}:                                        "BACKUP CFSTRUCT",
 		{Language: mq.MQSC, Text: "* nightly\nBackup +\n   CfStruct(APPL1) -\nEXCLINT(30)"}:        "BACKUP CFSTRUCT",
@@ -146,7 +142,7 @@ func FuzzChangeVerb(f *testing.F) {
 			t.Fatalf("%q is %q, %v", name, verb, err)
 		}
 		if err == nil && !slices.Contains(ChangeVerbs(), verb) {
-			t.Fatalf("%q is %q, which is no change", name, verb)
+			t.Fatalf("%q is %q, which is not a change", name, verb)
 		}
 	})
 }

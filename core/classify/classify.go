@@ -10,42 +10,60 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// maxText is the most bytes a text may have: the longest CL command.
-const maxText = 32702
+// Class is the effect that a command would have.
+type Class uint8
 
-// ruled is what a language's table says of a text.
-type ruled struct {
+// Command classes. The zero value, Unknown, is refused.
+const (
+	Unknown Class = iota
+	Display       // read-only
+	Change        // changes something that recovery does not depend on; the task must allow it
+	Release       // releases a log segment; sent only by an action on a named segment
+	Never         // never run automatically, only printed for an operator
+)
+
+// String returns the name of the class.
+func (c Class) String() string {
+	return [...]string{"unknown", "display", "change", "release", "never"}[min(c, Never)]
+}
+
+// Verb identifies a command by its leading words in upper case, such as "DISPLAY
+// QMSTATUS", "DLTJRNRCV" or "QSYS2.JOURNAL_INFO".
+type Verb string
+
+// maxCommandBytes is the length of the longest CL command.
+const maxCommandBytes = 32702
+
+type result struct {
 	class Class
 	verb  Verb
 }
 
-// Classify reads a text and says what it would do if it were sent, and what
-// its verb is. Only a [Display] may be asked.
+// Classify returns the class and verb of a command. Only a [Display] may be sent as a
+// query. Comments, continuation lines and letter case do not affect the result.
 //
-// A text that nobody here can read, that holds a second command, or whose
-// command is in no table is [Unknown], and the error says why; wrappers such as
-// CALL or a pipe are among these, whatever they wrap. For the other classes the
-// error is nil. A comment, a continued line and lower case change nothing.
+// It returns [Unknown] and an error if the text cannot be parsed, contains a second
+// command, is not on the allow-list, or runs another command, as CALL or a pipe does. For
+// all other classes the error is nil.
 //
-// Views (LOGDIR, FILE, USRSPC, SPACE), SYSLOG and what the host answers are
-// always displays, with the language as the verb. Every text must be free of
-// NUL and other control characters; line ends only stand where the language
-// continues lines.
+// LOGDIR, FILE, USRSPC, SPACE, SYSLOG and the languages that the agent serves are always
+// displays, with the language as the verb. No text may contain control characters, except
+// line breaks where the language allows continuation lines.
 func Classify(language mq.Language, text string) (Class, Verb, error) {
-	if len(text) > maxText {
-		return Unknown, "", fmt.Errorf("%s: a text of %d bytes, more than %d", language, len(text), maxText)
+	if len(text) > maxCommandBytes {
+		return Unknown, "", fmt.Errorf("%s: command has %d bytes, more than %d", language, len(text), maxCommandBytes)
 	}
-	found, err := classifyIn(language, text)
-	if err == nil && found.class == Display && spoken(language) && strings.Contains(outsideQuotes(text), "DLTJRNRCV") {
-		err = errors.New("a display in which DLTJRNRCV stands outside quotes")
+	res, err := classifyIn(language, text)
+	if err == nil && res.class == Display && isExecuted(language) && strings.Contains(outsideQuotes(text), "DLTJRNRCV") {
+		err = errors.New("display command contains DLTJRNRCV outside quotes")
 	}
 	if err != nil {
-		return Unknown, found.verb, fmt.Errorf("%s: %w", language, err)
+		return Unknown, res.verb, fmt.Errorf("%s: %w", language, err)
 	}
-	return found.class, found.verb, nil
+	return res.class, res.verb, nil
 }
 
-func classifyIn(language mq.Language, text string) (ruled, error) {
+func classifyIn(language mq.Language, text string) (result, error) {
 	switch language {
 	case mq.MQSC:
 		return classifyMQSC(text)
@@ -62,15 +80,14 @@ func classifyIn(language mq.Language, text string) (ruled, error) {
 	case mq.Job:
 		return classifyJob(text)
 	case mq.Syslog, mq.LogDir, mq.File, mq.UsrSpc, mq.Space, mq.Store, mq.Note, mq.HoldOn, mq.History:
-		return ruled{Display, Verb(language)}, checkOneLine(text)
+		return result{Display, Verb(language)}, checkOneLine(text)
 	default:
-		return ruled{}, errors.New("no language of this program")
+		return result{}, errors.New("unsupported language")
 	}
 }
 
-// spoken tells whether texts of a language are commands, which a system
-// executes as they are.
-func spoken(language mq.Language) bool {
+// isExecuted reports whether a system executes text in this language verbatim.
+func isExecuted(language mq.Language) bool {
 	switch language {
 	case mq.MQSC, mq.CL, mq.CTL, mq.IDCAMS, mq.MVS:
 		return true
@@ -79,22 +96,21 @@ func spoken(language mq.Language) bool {
 	}
 }
 
-// checkOneLine refuses control characters, line ends among them, and what is not
-// UTF-8: a lone byte may be a line end in another code page (0x85 is one in
-// Latin-1).
+// checkOneLine rejects control characters, line breaks and invalid UTF-8. A stray byte
+// may be a line break in another code page, as 0x85 is in Latin-1.
 func checkOneLine(text string) error {
 	if !utf8.ValidString(text) {
 		return errors.New("the text is not UTF-8")
 	}
 	for i, c := range text {
 		if c < ' ' || 0x7f <= c && c <= 0x9f || c == '\u2028' || c == '\u2029' {
-			return fmt.Errorf("a control character or line end at byte %d", i)
+			return fmt.Errorf("control character or line end at byte %d", i)
 		}
 	}
 	return nil
 }
 
-// outsideQuotes gives, in capitals, what stands outside single quotes.
+// outsideQuotes returns the text outside single quotes, in upper case.
 func outsideQuotes(text string) string {
 	var b strings.Builder
 	for i, part := range strings.Split(text, "'") {
@@ -105,22 +121,22 @@ func outsideQuotes(text string) string {
 	return b.String()
 }
 
-// releaseWords are those by which a log piece is let go in one of the
-// languages.
-var releaseWords = regexp.MustCompile(`(?i)\b(DLTJRNRCV|DELETE_OLD_JOURNAL_RECEIVERS|DLTRCV|SET\s+LOG|ARCHIVED|ARCHLOG|DELETE|DLTOBJ|UNLINK|ERASE|RM|DEL)\b`)
+// releaseKeywords matches words that release a log segment in some language. It only
+// improves the error message; wrappers are refused regardless.
+var releaseKeywords = regexp.MustCompile(`(?i)\b(DLTJRNRCV|DELETE_OLD_JOURNAL_RECEIVERS|DLTRCV|SET\s+LOG|ARCHIVED|ARCHLOG|DELETE|DLTOBJ|UNLINK|ERASE|RM|DEL)\b`)
 
-// wrapper is the error for a command that executes another text.
-func wrapper(name, text string) error {
-	if word := releaseWords.FindString(text); word != "" {
-		return fmt.Errorf("%s runs another command, and %s in it lets a log piece go: that is only the action delete or mark-archived of a segment", name, asciiUpper(word))
+// wrapperError returns the error for a command that runs another command.
+func wrapperError(name, text string) error {
+	if word := releaseKeywords.FindString(text); word != "" {
+		return fmt.Errorf("%s runs another command, and %s in it releases log segments, "+
+			"which only a delete or mark-archived action may do", name, asciiUpper(word))
 	}
-	return fmt.Errorf("%s runs another command, which is not read", name)
+	return fmt.Errorf("%s runs another command, which cannot be checked", name)
 }
 
-// asciiUpper folds the letters a to z and no others, so that no other
-// character becomes one. It goes byte by byte: for a byte that is no UTF-8
-// strings.Map writes three, and what is found in the folded text would stand
-// elsewhere in the text itself.
+// asciiUpper converts only a-z to upper case, so that no other character can turn into an
+// ASCII letter. It works on bytes to preserve offsets; strings.Map would expand each
+// invalid byte to three.
 func asciiUpper(text string) string {
 	folded := []byte(text)
 	for i, c := range folded {

@@ -7,24 +7,25 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// classified is what a text should be; for Unknown, a part of the error.
-type classified struct {
+// classifyCase is a command and its expected classification.
+type classifyCase struct {
 	language mq.Language
 	text     string
 	class    Class
 	verb     Verb
-	why      string
+	// substring of the error, for Unknown
+	wantErr string
 }
 
-func (c classified) check(t *testing.T) {
+func (c classifyCase) check(t *testing.T) {
 	t.Helper()
 	class, verb, err := Classify(c.language, c.text)
 	if class != c.class || (class == Unknown) != (err != nil) {
 		t.Errorf("%s %q: %v, %v; want %v", c.language, c.text, class, err, c.class)
 		return
 	}
-	if err != nil && !strings.Contains(err.Error(), c.why) {
-		t.Errorf("%s %q: %v; want %q", c.language, c.text, err, c.why)
+	if err != nil && !strings.Contains(err.Error(), c.wantErr) {
+		t.Errorf("%s %q: %v; want %q", c.language, c.text, err, c.wantErr)
 	}
 	if class != Unknown && verb != c.verb {
 		t.Errorf("%s %q: verb %q, want %q", c.language, c.text, verb, c.verb)
@@ -32,7 +33,7 @@ func (c classified) check(t *testing.T) {
 }
 
 func TestClassifyMQSC(t *testing.T) {
-	for _, test := range []classified{
+	for _, test := range []classifyCase{
 		{mq.MQSC, "DISPLAY QMSTATUS ALL", Display, "DISPLAY QMSTATUS", ""},
 		{mq.MQSC, "dis q(*) where(curdepth gt 0)", Display, "DISPLAY QUEUE", ""},
 		{mq.MQSC, "DISP CFSTATUS(APPL1) TYPE(BACKUP)", Display, "DISPLAY CFSTATUS", ""},
@@ -78,15 +79,15 @@ func TestClassifyMQSC(t *testing.T) {
 		{mq.MQSC, "DI QMGR", Unknown, "", "the verb DI is not known"},
 		{mq.MQSC, "RES CFSTRUCT(A)", Unknown, "", "the verb RES is not known"},
 		{mq.MQSC, "END", Unknown, "", "the verb END is not known"},
-		{mq.MQSC, "DISPLAY", Unknown, "", "of nothing"},
+		{mq.MQSC, "DISPLAY", Unknown, "", "has no object"},
 		{mq.MQSC, "+CSQ1 DIS QMGR", Unknown, "", "a keyword was expected"},
 		{mq.MQSC, "DIS QMGR | rm x", Unknown, "", "a keyword was expected"},
-		{mq.MQSC, "RESET QMGR", Unknown, "", "a type that is not known"},
-		{mq.MQSC, "RESET CFSTR(A)", Unknown, "", "in no table"},
+		{mq.MQSC, "RESET QMGR", Unknown, "", "unsupported TYPE"},
+		{mq.MQSC, "RESET CFSTR(A)", Unknown, "", "not on the allow-list"},
 		{mq.MQSC, "SET LOG MAXARCH(10)", Unknown, "", "archive logs"},
 		{mq.MQSC, "DELETE CFSTRUCT(A)", Unknown, "", "backups"},
-		{mq.MQSC, "ALTER CFSTRUCT(A) RECOVER(NO)", Unknown, "", "what a recovery depends on"},
-		{mq.MQSC, "ALTER QMGR IMGRCOVQ('No')", Unknown, "", "what a recovery depends on"},
+		{mq.MQSC, "ALTER CFSTRUCT(A) RECOVER(NO)", Unknown, "", "disables recovery"},
+		{mq.MQSC, "ALTER QMGR IMGRCOVQ('No')", Unknown, "", "disables recovery"},
 		{mq.MQSC, "", Unknown, "", "there is no command"},
 	} {
 		test.check(t)
@@ -94,7 +95,7 @@ func TestClassifyMQSC(t *testing.T) {
 }
 
 func TestClassifyCL(t *testing.T) {
-	for _, test := range []classified{
+	for _, test := range []classifyCase{
 		{mq.CL, "DSPJRNRCVA JRNRCV(QMTEST/AMQA000007)", Display, "DSPJRNRCVA", ""},
 		{mq.CL, "wrkjrna jrn(qmtest/amqajrn) /* the +\n directory */ output(*print) +\n  detail(*rcvdir)", Display, "WRKJRNA", ""},
 		{mq.CL, "QSYS/DSPOBJD OBJ(QMTEST/*ALL) OBJTYPE(*JRNRCV)", Display, "DSPOBJD", ""},
@@ -118,26 +119,26 @@ func TestClassifyCL(t *testing.T) {
 		{mq.CL, "DSPLIB A\nDLTJRNRCV A/B", Unknown, "", "a second command"},
 		{mq.CL, "DSPLIB A\u0085DLTJRNRCV A/B", Unknown, "", "a control character"},
 		{mq.CL, "DSPLIB A;DLTJRNRCV A/B", Unknown, "", "a blank is missing"},
-		{mq.CL, "CALL QCMDEXC ('DLTJRNRCV A/B' 13)", Unknown, "", "DLTJRNRCV in it lets a log piece go"},
+		{mq.CL, "CALL QCMDEXC ('DLTJRNRCV A/B' 13)", Unknown, "", "DLTJRNRCV in it releases log segments"},
 		{mq.CL, "SBMJOB CMD(DLTJRNRCV JRNRCV(A/B))", Unknown, "", "DLTJRNRCV in it"},
-		{mq.CL, "CALL PGM(MYLIB/NIGHTLY)", Unknown, "", "runs another command, which is not read"},
+		{mq.CL, "CALL PGM(MYLIB/NIGHTLY)", Unknown, "", "runs another command, which cannot be checked"},
 		{mq.CL, "QSH CMD('rm /QSYS.LIB/A.LIB/B.JRNRCV')", Unknown, "", "RM in it"},
 		{mq.CL, "STRQSH CMD('system dltjrnrcv')", Unknown, "", "DLTJRNRCV in it"},
 		{mq.CL, "RUNSQL SQL('call systools.delete_old_journal_receivers()')", Unknown, "", "DELETE_OLD_JOURNAL_RECEIVERS in it"},
 		{mq.CL, "STRPASTHR RMTLOCNAME(B)", Unknown, "", "runs another command"},
-		{mq.CL, "MYLIB/DSPLIB A", Unknown, "", "only the system's own"},
-		{mq.CL, "DSPLIB DLTJRNRCV", Unknown, "", "DLTJRNRCV stands outside quotes"},
-		{mq.CL, "DSPLIB LIB(A) /* DLTJRNRCV */", Unknown, "", "DLTJRNRCV stands outside quotes"},
-		{mq.CL, "DSPFANCY A", Unknown, "", "in no table"},
-		{mq.CL, "WRKJRNA JRN(A/B)", Unknown, "", "needs a screen"},
-		{mq.CL, "DSPOBJD OBJ(A/B) OUTPUT(*OUTFILE) OUTFILE(A/C)", Unknown, "", "show without writing"},
-		{mq.CL, "DSPOBJD A/B *PGM *FULL '*outfile'", Unknown, "", "writes what it shows"},
-		{mq.CL, "DSPOBJD OBJ(A/B) OBJTYPE(*USRSPC) DETAIL(*USRSPC)", Unknown, "", "writes what it shows"},
-		{mq.CL, "GRTOBJAUT OBJ(A/B) OBJTYPE(*LIB) USER(C) AUT(*USE)", Unknown, "", "in no table"},
-		{mq.CL, "DSPOBJD OBJ(&X)", Unknown, "", "whose value is not known"},
-		{mq.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) STG(X'5CC6D9C5C5')", Unknown, "", "whose value is not known"},
-		{mq.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) CLEAR(*ALL)", Unknown, "", "CLEAR, which is in no table"},
-		{mq.CL, "CHGJRN JRN(A/B) JRNSTATE(*INACTIVE)", Unknown, "", "JRNSTATE, which is in no table"},
+		{mq.CL, "MYLIB/DSPLIB A", Unknown, "", "only system commands"},
+		{mq.CL, "DSPLIB DLTJRNRCV", Unknown, "", "DLTJRNRCV outside quotes"},
+		{mq.CL, "DSPLIB LIB(A) /* DLTJRNRCV */", Unknown, "", "DLTJRNRCV outside quotes"},
+		{mq.CL, "DSPFANCY A", Unknown, "", "not on the allow-list"},
+		{mq.CL, "WRKJRNA JRN(A/B)", Unknown, "", "needs a terminal"},
+		{mq.CL, "DSPOBJD OBJ(A/B) OUTPUT(*OUTFILE) OUTFILE(A/C)", Unknown, "", "are read-only"},
+		{mq.CL, "DSPOBJD A/B *PGM *FULL '*outfile'", Unknown, "", "writes its output"},
+		{mq.CL, "DSPOBJD OBJ(A/B) OBJTYPE(*USRSPC) DETAIL(*USRSPC)", Unknown, "", "writes its output"},
+		{mq.CL, "GRTOBJAUT OBJ(A/B) OBJTYPE(*LIB) USER(C) AUT(*USE)", Unknown, "", "not on the allow-list"},
+		{mq.CL, "DSPOBJD OBJ(&X)", Unknown, "", "not a literal value"},
+		{mq.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) STG(X'5CC6D9C5C5')", Unknown, "", "not a literal value"},
+		{mq.CL, "SAVOBJ OBJ(A) LIB(B) DEV(*SAVF) CLEAR(*ALL)", Unknown, "", "CLEAR is not on the allow-list"},
+		{mq.CL, "CHGJRN JRN(A/B) JRNSTATE(*INACTIVE)", Unknown, "", "JRNSTATE is not on the allow-list"},
 		{mq.CL, "CHGJRN A/B *GEN", Unknown, "", "without a keyword"},
 		{mq.CL, "DSPJRN A/B", Unknown, "", "message bodies"},
 		{mq.CL, "ENDMQM MQMNAME(A)", Unknown, "", "ends the queue manager"},
@@ -147,36 +148,36 @@ func TestClassifyCL(t *testing.T) {
 	}
 }
 
-func TestClassifyMainframe(t *testing.T) {
-	for _, test := range []classified{
+func TestClassifyZOS(t *testing.T) {
+	for _, test := range []classifyCase{
 		{mq.IDCAMS, "LISTCAT ENTRIES('CSQ1.ARCHLOG1.A0000001') ALL", Display, "LISTCAT", ""},
 		{mq.IDCAMS, "  listc lvl(CSQ1) -\n    /* the archive logs */ -\n  all\n", Display, "LISTCAT", ""},
-		{mq.IDCAMS, "DELETE 'CSQ1.ARCHLOG1.A0000001' PURGE", Unknown, "", "is no keyword"},
+		{mq.IDCAMS, "DELETE 'CSQ1.ARCHLOG1.A0000001' PURGE", Unknown, "", "is not a keyword"},
 		{mq.IDCAMS, "DELETE (CSQ1.ARCHLOG1.A0000001) PURGE", Release, "DELETE", ""},
 		{mq.IDCAMS, "DEL(CSQ1.ARCHLOG1.A0000001)", Release, "DELETE", ""},
 		{mq.IDCAMS, "LISTCAT ALL\n DELETE (A)", Unknown, "", "a second command in line 2"},
-		{mq.IDCAMS, "LISTCAT ALL -\n DELETE (A)", Unknown, "", "DELETE, which is in no table"},
+		{mq.IDCAMS, "LISTCAT ALL -\n DELETE (A)", Unknown, "", "DELETE is not on the allow-list"},
 		{mq.IDCAMS, "LISTCAT ALL" + strings.Repeat(" ", 62) + "-\n NAME", Unknown, "", "longer than 72"},
-		{mq.IDCAMS, "LISTCAT ALL; DELETE (A)", Unknown, "", "is no keyword"},
+		{mq.IDCAMS, "LISTCAT ALL; DELETE (A)", Unknown, "", "is not a keyword"},
 		{mq.IDCAMS, "LISTCAT ALL\x85 DELETE (A)", Unknown, "", "not UTF-8"},
-		{mq.IDCAMS, "LISTCAT ALL OUTFILE(DD1)", Unknown, "", "OUTFILE, which is in no table"},
-		{mq.IDCAMS, "LISTCAT /* ALL", Unknown, "", "is no keyword"},
-		{mq.IDCAMS, "REPRO INFILE(A) OUTFILE(B)", Unknown, "", "in no table"},
-		{mq.IDCAMS, "LISTCAT ENT('A(B)') ALL", Unknown, "", "not plain"},
+		{mq.IDCAMS, "LISTCAT ALL OUTFILE(DD1)", Unknown, "", "OUTFILE is not on the allow-list"},
+		{mq.IDCAMS, "LISTCAT /* ALL", Unknown, "", "is not a keyword"},
+		{mq.IDCAMS, "REPRO INFILE(A) OUTFILE(B)", Unknown, "", "not on the allow-list"},
+		{mq.IDCAMS, "LISTCAT ENT('A(B)') ALL", Unknown, "", "unbalanced parentheses"},
 		{mq.IDCAMS, " ", Unknown, "", "there is no command"},
 
 		{mq.MVS, "D XCF,STRUCTURE,STRNAME=QSG1*", Display, "DISPLAY XCF", ""},
 		{mq.MVS, "display grs,res=(SYSZCSQE,*)", Display, "DISPLAY GRS", ""},
 		{mq.MVS, "SETXCF FORCE,STRUCTURE,STRNAME=QSG1APPL1", Never, "SETXCF FORCE", ""},
 		{mq.MVS, "R 12,Y", Never, "REPLY 12", ""},
-		{mq.MVS, "SETXCF START,REALLOCATE", Unknown, "", "in no table"},
+		{mq.MVS, "SETXCF START,REALLOCATE", Unknown, "", "not on the allow-list"},
 		{mq.MVS, "RO *ALL,D T", Unknown, "", "runs another command"},
 		{mq.MVS, "S MYJOB", Unknown, "", "runs another command"},
 		{mq.MVS, "D T\nR 1,Y", Unknown, "", "line end"},
 		{mq.MVS, "D T\x85R 1,Y", Unknown, "", "not UTF-8"},
 		{mq.MVS, "D T;R 1,Y", Unknown, "", "a semicolon"},
-		{mq.MVS, "D", Unknown, "", "in no table"},
-		{mq.MVS, "+CSQ1 DIS QMGR", Unknown, "", "no console command"},
+		{mq.MVS, "D", Unknown, "", "not on the allow-list"},
+		{mq.MVS, "+CSQ1 DIS QMGR", Unknown, "", "not a recognized console command"},
 
 		{mq.Job, "CSQJU004", Display, "JOB", ""},
 		{mq.Job, "CSQ5PQSG VERIFY QSG", Display, "JOB", ""},
@@ -188,16 +189,16 @@ func TestClassifyMainframe(t *testing.T) {
 	}
 }
 
-func TestClassifyOthers(t *testing.T) {
-	for _, test := range []classified{
+func TestClassifyOtherLanguages(t *testing.T) {
+	for _, test := range []classifyCase{
 		{mq.SQL, "QSYS2.JOURNAL_INFO", Display, "QSYS2.JOURNAL_INFO", ""},
 		{mq.SQL, "journal_info journal_library='QMTEST'", Display, "QSYS2.JOURNAL_INFO", ""},
 		{mq.DB2, "ADMIN_B_STRBACKUP STRUCTNAME='APPL1'", Display, "CSQ.ADMIN_B_STRBACKUP", ""},
 		{mq.SQL, "X A='DLTJRNRCV'", Display, "QSYS2.X", ""},
 		{mq.SQL, "SELECT * FROM QSYS2.JOURNAL_INFO", Unknown, "", "begins a statement"},
 		{mq.SQL, "CALL QSYS2.QCMDEXC('DLTJRNRCV A/B')", Unknown, "", "begins a statement"},
-		{mq.SQL, "QSYS2.QCMDEXC", Unknown, "", "does more than show"},
-		{mq.SQL, "SYSTOOLS.DELETE_OLD_JOURNAL_RECEIVERS", Unknown, "", "does more than show"},
+		{mq.SQL, "QSYS2.QCMDEXC", Unknown, "", "has side effects"},
+		{mq.SQL, "SYSTOOLS.DELETE_OLD_JOURNAL_RECEIVERS", Unknown, "", "has side effects"},
 		{mq.SQL, "HR.SALARIES", Unknown, "", "the schema HR"},
 		{mq.DB2, "QSYS2.JOURNAL_INFO", Unknown, "", "the schema QSYS2"},
 		{mq.DB2, "CSQ.ADMIN_MSGS_BAUX1", Unknown, "", "message bodies"},
@@ -211,17 +212,16 @@ func TestClassifyOthers(t *testing.T) {
 		{mq.Note, "", Display, "NOTE", ""},
 		{mq.HoldOn, "", Display, "HOLD", ""},
 		{mq.History, "", Display, "HISTORY", ""},
-		{"COBOL", "DISPLAY X", Unknown, "", "no language"},
-		{mq.CL, "DSPLIB '" + strings.Repeat("x", maxText) + "'", Unknown, "", "more than 32702"},
+		{"COBOL", "DISPLAY X", Unknown, "", "unsupported language"},
+		{mq.CL, "DSPLIB '" + strings.Repeat("x", maxCommandBytes) + "'", Unknown, "", "more than 32702"},
 	} {
 		test.check(t)
 	}
 }
 
-// Every language has a rule.
-func TestClassifyKnowsEveryLanguage(t *testing.T) {
+func TestClassifySupportsEveryLanguage(t *testing.T) {
 	for _, language := range mq.Languages() {
-		if _, _, err := Classify(language, "?"); err != nil && strings.Contains(err.Error(), "no language") {
+		if _, _, err := Classify(language, "?"); err != nil && strings.Contains(err.Error(), "unsupported language") {
 			t.Errorf("%s has no rule", language)
 		}
 	}
@@ -240,19 +240,113 @@ func FuzzClassify(f *testing.F) {
 			if (class == Unknown) != (err != nil) || class != Unknown && verb == "" {
 				t.Fatalf("%s: %v %q %v", language, class, verb, err)
 			}
-			if spoken(language) && class == Display && strings.Contains(outsideQuotes(text), "DLTJRNRCV") {
-				t.Fatalf("%s: a display", language)
+			if isExecuted(language) && class == Display && strings.Contains(outsideQuotes(text), "DLTJRNRCV") {
+				t.Fatalf("%s: DLTJRNRCV outside quotes was classified as a display", language)
 			}
 			form := VerbObject(language, text)
 			if OnlyVerbObject(language, text) && form == "" {
-				t.Fatalf("%s: only the verb and object, but none", language)
+				t.Fatalf("%s: IsVerbObject is true, but VerbObject is empty", language)
 			}
 			if form != "" && VerbObject(language, form) != form {
-				t.Fatalf("%s: %q is not a form of itself: %q", language, form, VerbObject(language, form))
+				t.Fatalf("%s: VerbObject is not idempotent: %q, then %q", language, form, VerbObject(language, form))
 			}
 		}
 		if folded := Fold(text); Fold(folded) != folded {
-			t.Fatalf("%q folds again", folded)
+			t.Fatalf("Fold is not idempotent for %q", folded)
 		}
 	})
+}
+
+func TestClassifyControl(t *testing.T) {
+	for _, test := range []classifyCase{
+		{mq.CTL, "dspmq -m QM1 -o status", Display, "DSPMQ", ""},
+		{mq.CTL, "dspmqver", Display, "DSPMQVER", ""},
+		{mq.CTL, " dmpmqlog -m QM1 -n 12 ", Display, "DMPMQLOG", ""},
+		{mq.CTL, "dspmq -m QM1 -o status -o standby -x", Display, "DSPMQ", ""},
+		{mq.CTL, "dspmqinf QM1", Display, "DSPMQINF", ""},
+		{mq.CTL, "dspmqinf -o command 'PROD.PAY/1'", Display, "DSPMQINF", ""},
+		{mq.CTL, "dspmqfls -m QM1 -t queue '*'", Display, "DSPMQFLS", ""},
+		{mq.CTL, "dspmqtrn -a -m QM1", Display, "DSPMQTRN", ""},
+		{mq.CTL, "id", Display, "ID", ""},
+		{mq.CTL, "id mqm", Display, "ID", ""},
+		{mq.CTL, "rcdmqimg -m QM1 -t all '*'", Change, "RCDMQIMG", ""},
+		{mq.CTL, `rcdmqimg -z -m QM1 -l -t ql "PAY.*"`, Change, "RCDMQIMG", ""},
+		{mq.CTL, "rcdmqimg -m QM1 -t '*' '*'", Change, "RCDMQIMG", ""},
+		{mq.CTL, "rcdmqimg -m QM1 -t qmgr", Change, "RCDMQIMG", ""},
+		{mq.CTL, "rcdmqimg -l -m PROD.PAY/1 -t syncfile", Change, "RCDMQIMG", ""},
+		{mq.CTL, "rcrmqobj -m QM1 -t all '*'", Never, "RCRMQOBJ", ""},
+
+		{mq.CTL, "rm /var/mqm/log/QM1/active/S0000001.LOG", Unknown, "", "only by a delete action"},
+		{mq.CTL, "del S0000001.LOG", Unknown, "", "only by a delete action"},
+		{mq.CTL, "sh -c 'rm x'", Unknown, "", "RM in it"},
+		{mq.CTL, "runmqsc QM1", Unknown, "", "runs another command"},
+		{mq.CTL, "dspmq; rm x", Unknown, "", "';' in a control command"},
+		{mq.CTL, "dspmq | sh", Unknown, "", "'|' in a control command"},
+		{mq.CTL, "dspmq && rm x", Unknown, "", "'&' in a control command"},
+		{mq.CTL, "dspmq `rm x`", Unknown, "", "'`' in a control command"},
+		{mq.CTL, "dspmq $(rm x)", Unknown, "", "'$' in a control command"},
+		{mq.CTL, `dspmq "$(rm x)"`, Unknown, "", "'$' in a control command"},
+		{mq.CTL, "dspmq > /etc/x", Unknown, "", "'>' in a control command"},
+		{mq.CTL, "dspmq\nrm x", Unknown, "", `'\n' in a control command`},
+		{mq.CTL, "dspmq \\\nrm", Unknown, "", "in a control command"},
+		{mq.CTL, "dspmq\r\nrm x", Unknown, "", `'\r' in a control command`},
+		{mq.CTL, "dspmq\u2028rm x", Unknown, "", "in a control command"},
+		{mq.CTL, "dspmq\u00a0x", Unknown, "", "in a control command"},
+		{mq.CTL, "dspmq\x00", Unknown, "", "in a control command"},
+		{mq.CTL, "dspmq || rm x", Unknown, "", "'|' in a control command"},
+		{mq.CTL, "dspmq & rm x", Unknown, "", "'&' in a control command"},
+		{mq.CTL, "dspmq < x", Unknown, "", "'<' in a control command"},
+		{mq.CTL, "dspmq 2>> x", Unknown, "", "'>' in a control command"},
+		{mq.CTL, "dspmq (rm x)", Unknown, "", "'(' in a control command"},
+		{mq.CTL, "dspmq {a,b}", Unknown, "", "'{' in a control command"},
+		{mq.CTL, "dspmq ~root", Unknown, "", "'~' in a control command"},
+		{mq.CTL, "dspmq !1", Unknown, "", "'!' in a control command"},
+		{mq.CTL, "dspmq ^& x", Unknown, "", "'^' in a control command"},
+		{mq.CTL, "dspmqinf 'QM1;rm'", Unknown, "", "';' in a control command"},
+		{mq.CTL, "id; rm x", Unknown, "", "';' in a control command"},
+		{mq.CTL, "id -un", Unknown, "", "only a user name"},
+		{mq.CTL, "id mqm root", Unknown, "", "only a user name"},
+		{mq.CTL, "rcdmqimg -t all '*'", Unknown, "", "without -m"},
+		{mq.CTL, "rcdmqimg -m QM1 all '*'", Unknown, "", `"all"`},
+		{mq.CTL, "rcdmqimg -m QM1 -t all", Unknown, "", "exactly one name"},
+		{mq.CTL, "rcdmqimg -m QM1 -t all ''", Unknown, "", "exactly one name"},
+		{mq.CTL, "rcdmqimg -m QM1 -t all a.txt b.txt", Unknown, "", "exactly one name"},
+		{mq.CTL, "rcdmqimg -m QM1 -t ql '*.IN'", Unknown, "", "exactly one name"},
+		{mq.CTL, "rcdmqimg -m QM1 -t qmgr QM1", Unknown, "", "with a name"},
+		{mq.CTL, "rcdmqimg -m QM1 -t clchltab", Unknown, "", "unknown object type"},
+		{mq.CTL, "rcdmqimg -m QM1 -t ALL '*'", Unknown, "", "unknown object type"},
+		{mq.CTL, "rcdmqimg -m QM1 -t", Unknown, "", "without -t and a type"},
+		{mq.CTL, "rcdmqimg -m QM1 -m QM2 -t all '*'", Unknown, "", `"-m"`},
+		{mq.CTL, "rcdmqimg -m -t all '*'", Unknown, "", `"-m"`},
+		{mq.CTL, "rcdmqimg -m QM1 -f -t all '*'", Unknown, "", `"-f"`},
+		{mq.CTL, "rsvmqtrn -m QM1 -a", Unknown, "", "not on the allow-list"},
+		{mq.CTL, "strmqm -r QM1", Unknown, "", "not on the allow-list"},
+		{mq.CTL, "migmqlog -m QM1 -ll", Unknown, "", "not on the allow-list"},
+		{mq.CTL, "docker exec qm dspmq", Unknown, "", "not on the allow-list"},
+		{mq.CTL, "dspmq 'a", Unknown, "", "not closed"},
+		{mq.CTL, "/opt/mqm/bin/dspmq", Unknown, "", "is a path to dspmq"},
+		{mq.CTL, "./dspmq", Unknown, "", "is a path to dspmq"},
+		{mq.CTL, "rcdmqimg.exe -m QM1 -t all '*'", Unknown, "", "is a path to rcdmqimg"},
+		{mq.CTL, "/opt/mqm/bin/RCDMQIMG.EXE -m QM1 -t all '*'", Unknown, "", "is a path to RCDMQIMG"},
+		{mq.CTL, "/opt/mqm/bin/rcrmqobj -m QM1 -t all '*'", Never, "RCRMQOBJ", ""},
+		{mq.CTL, "rcrmqobj.exe -m QM1 -t all '*'", Never, "RCRMQOBJ", ""},
+		{mq.CTL, "/bin/rm x", Unknown, "", "only by a delete action"},
+		{mq.CTL, "/bin/sh -c 'rm x'", Unknown, "", "RM in it"},
+		{mq.CTL, "cmd.exe /c x", Unknown, "", "runs another command"},
+		{mq.CTL, "/", Unknown, "", "not on the allow-list"},
+		{mq.CTL, "X=1 dspmq", Unknown, "", "not on the allow-list"},
+		{mq.CTL, "endmqm QM1", Unknown, "", "not on the allow-list"},
+		{mq.CTL, "'' rm", Unknown, "", "there is no command"},
+		{mq.CTL, " ", Unknown, "", "there is no command"},
+	} {
+		test.check(t)
+	}
+}
+
+func TestClassString(t *testing.T) {
+	for class, want := range map[Class]string{Unknown: "unknown", Display: "display", Change: "change", Release: "release", Never: "never", Never + 9: "never"} {
+		if class.String() != want {
+			t.Errorf("%d: %s", class, class)
+		}
+	}
 }

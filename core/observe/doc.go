@@ -1,9 +1,9 @@
-// Package observe defines how mqhk queries a queue manager, and holds the code
-// that the platform packages share. Packages ibmi, multi and zos turn the
-// responses into the inventories that core/recovery decides from.
+// Package observe holds the code that the platform packages ibmi, multi and zos share.
+// They query a queue manager through an [mq.Querier] and build the inventories that
+// core/recovery decides from. The same code reads a simulator, a transcript and a real
+// queue manager.
 //
-// Every query goes through [Asker]. A query is a language, a queue manager and
-// a text, so the same code reads a simulator, a transcript and a real queue
-// manager. [Classify] distinguishes displays from changes; Ask accepts only
-// displays.
+// [Observer] tracks one observation: it sends queries, turns errors into findings, and
+// reads the agent's manifests, holds and history. The remaining functions read or parse
+// responses that have the same form on several platforms.
 package observe

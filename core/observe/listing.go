@@ -7,23 +7,25 @@ import (
 	"time"
 )
 
-// ListedFile is one line of an answer to LOGDIR.
+// ListedFile is one line of a LOGDIR response.
 type ListedFile struct {
 	Name        string
 	Bytes       int64
-	Modified    time.Time // zero: not told
-	Owner, Mode string    // empty: not told
+	Modified    time.Time // zero if unknown
+	Owner, Mode string    // empty if unknown
 }
 
-// Regular tells whether it is a file and no directory, link or device, as far as
-// the mode says.
+// Regular reports whether f is a regular file. A file without a mode is assumed to be
+// one.
 func (f ListedFile) Regular() bool { return f.Mode == "" || f.Mode[0] == '-' }
 
-// ParseListing reads an answer to LOGDIR: lines of `name size [mtime owner
-// mode]`. The size is in bytes, mtime RFC 3339, the mode as ls shows it. A name
-// or an owner with blanks is quoted as in Go. A dash stands for what is not
-// known. A line that can't be read is an error: half a list is none. So is a
-// name that stands twice.
+// ParseListing parses a LOGDIR response, which has lines of the form
+//
+//	name size [mtime owner mode]
+//
+// The size is in bytes, mtime is RFC 3339 and the mode is as ls shows it. A name or owner
+// with blanks is quoted as in Go, and a dash means unknown. An invalid line or a
+// duplicate name fails the whole listing.
 func ParseListing(body []byte) ([]ListedFile, error) {
 	text := string(body)
 	files := make([]ListedFile, 0, strings.Count(text, "\n"))
@@ -35,9 +37,9 @@ func ParseListing(body []byte) ([]ListedFile, error) {
 		if strings.Trim(line, " \t") == "" {
 			continue
 		}
-		f, err := parseFile(line)
+		f, err := parseListingLine(line)
 		if err == nil && names[f.Name] {
-			err = fmt.Errorf("%q stands twice", f.Name)
+			err = fmt.Errorf("duplicate name %q", f.Name)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", number, err)
@@ -48,8 +50,7 @@ func ParseListing(body []byte) ([]ListedFile, error) {
 	return files, nil
 }
 
-// parseFile reads one line.
-func parseFile(line string) (ListedFile, error) {
+func parseListingLine(line string) (ListedFile, error) {
 	var f ListedFile
 	var fields [5]string
 	count := 0
@@ -59,7 +60,7 @@ func parseFile(line string) (ListedFile, error) {
 			return f, err
 		}
 		if count == len(fields) {
-			return f, fmt.Errorf("%q stands behind the mode; a name with blanks is quoted", rest)
+			return f, fmt.Errorf("unexpected %q after the mode; quote names that contain blanks", rest)
 		}
 		fields[count], rest = field, after
 		count++
@@ -75,22 +76,22 @@ func parseFile(line string) (ListedFile, error) {
 	case count < 2:
 		return f, fmt.Errorf("%q has no size", f.Name)
 	case f.Name == "" || strings.ContainsAny(f.Name, "/\x00"):
-		return f, fmt.Errorf("%q is no name of a file", f.Name)
+		return f, fmt.Errorf("invalid file name %q", f.Name)
 	case err != nil:
-		return f, fmt.Errorf("%s: %q is no size", f.Name, fields[1])
+		return f, fmt.Errorf("%s: invalid size %q", f.Name, fields[1])
 	case f.Mode != "" && len(f.Mode) < len("-rw-rw----"):
-		return f, fmt.Errorf("%s: %q is no mode", f.Name, f.Mode)
+		return f, fmt.Errorf("%s: invalid mode %q", f.Name, f.Mode)
 	}
 	f.Bytes = int64(size)
 	if fields[2] != "" {
 		if f.Modified, err = time.Parse(time.RFC3339Nano, fields[2]); err != nil {
-			return f, fmt.Errorf("%s: %q is no time", f.Name, fields[2])
+			return f, fmt.Errorf("%s: invalid time %q", f.Name, fields[2])
 		}
 	}
 	return f, nil
 }
 
-// cutField takes the first field off a line that begins with it.
+// cutField splits off the first field of text, which must not start with a blank.
 func cutField(text string) (field, rest string, err error) {
 	if text[0] == '"' {
 		quoted, err := strconv.QuotedPrefix(text)
@@ -99,7 +100,7 @@ func cutField(text string) (field, rest string, err error) {
 		}
 		rest = text[len(quoted):]
 		if rest != "" && rest[0] != ' ' && rest[0] != '\t' {
-			return "", "", fmt.Errorf("something stands behind a quote: %s", text)
+			return "", "", fmt.Errorf("unexpected text after a quote: %s", text)
 		}
 		field, err = strconv.Unquote(quoted)
 		return field, rest, err

@@ -12,9 +12,9 @@ import (
 func TestParseListing(t *testing.T) {
 	at := time.Date(2026, 5, 27, 20, 0, 0, 5e8, time.UTC)
 	for _, c := range []struct {
-		line string
-		want ListedFile
-		says string // of the error; empty: none
+		line    string
+		want    ListedFile
+		wantErr string
 	}{
 		{"S0000001.LOG 16785408", ListedFile{Name: "S0000001.LOG", Bytes: 16785408}, ""},
 		{"S0000001.LOG 0 2026-05-27T20:00:00.5Z mqm:mqm -rw-rw----", ListedFile{"S0000001.LOG", 0, at, "mqm:mqm", "-rw-rw----"}, ""},
@@ -23,20 +23,20 @@ func TestParseListing(t *testing.T) {
 		{`"a b" 7 - "NT AUTHORITY\\SYSTEM" drwxrws---`, ListedFile{"a b", 7, time.Time{}, `NT AUTHORITY\SYSTEM`, "drwxrws---"}, ""},
 		{`"a\"b" 7`, ListedFile{Name: `a"b`, Bytes: 7}, ""},
 		{"S0000001.LOG", ListedFile{}, "has no size"},
-		{"S0000001.LOG x", ListedFile{}, "is no size"},
-		{"S0000001.LOG -1", ListedFile{}, "is no size"},
-		{"S0000001.LOG 1 yesterday", ListedFile{}, "is no time"},
-		{"S0000001.LOG 1 - mqm rw", ListedFile{}, "is no mode"},
-		{"a b 7", ListedFile{}, "is no size"},
-		{"a 7 - mqm -rw-rw---- x", ListedFile{}, "stands behind the mode"},
+		{"S0000001.LOG x", ListedFile{}, "invalid size"},
+		{"S0000001.LOG -1", ListedFile{}, "invalid size"},
+		{"S0000001.LOG 1 yesterday", ListedFile{}, "invalid time"},
+		{"S0000001.LOG 1 - mqm rw", ListedFile{}, "invalid mode"},
+		{"a b 7", ListedFile{}, "invalid size"},
+		{"a 7 - mqm -rw-rw---- x", ListedFile{}, "after the mode"},
 		{`"a 7`, ListedFile{}, "is not closed"},
-		{`"a"7`, ListedFile{}, "stands behind a quote"},
-		{"active/S0000001.LOG 7", ListedFile{}, "is no name"},
-		{`"" 7`, ListedFile{}, "is no name"},
+		{`"a"7`, ListedFile{}, "after a quote"},
+		{"active/S0000001.LOG 7", ListedFile{}, "invalid file name"},
+		{`"" 7`, ListedFile{}, "invalid file name"},
 	} {
 		files, err := ParseListing([]byte("\n" + c.line + "\n"))
-		if c.says != "" {
-			if err == nil || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "line 2") {
+		if c.wantErr != "" {
+			if err == nil || !strings.Contains(err.Error(), c.wantErr) || !strings.Contains(err.Error(), "line 2") {
 				t.Errorf("%q: %v", c.line, err)
 			}
 			continue
@@ -46,25 +46,7 @@ func TestParseListing(t *testing.T) {
 		}
 	}
 	if _, err := ParseListing([]byte("a 1\na 2\n")); err == nil {
-		t.Error("a name that stands twice")
-	}
-}
-
-func TestPaths(t *testing.T) {
-	for text, want := range map[string][2]string{
-		"/var/mqm/log/QM1/active":     {"/var/mqm/log/QM1", "active"},
-		"/active":                     {"/", "active"},
-		"active":                      {".", "active"},
-		`C:\MQ\log\QM1\active`:        {`C:\MQ\log\QM1`, "active"},
-		`/var/mqm/log/a\b`:            {"/var/mqm/log", `a\b`},
-		"/var/mqm/log/with blank/QM1": {"/var/mqm/log/with blank", "QM1"},
-	} {
-		if parent, name := mq.SplitPath(text); parent != want[0] || name != want[1] {
-			t.Errorf("%s: %s, %s", text, parent, name)
-		}
-	}
-	if mq.JoinPath("/a/", "b") != "/a/b" || mq.JoinPath(`C:\a`, "b") != `C:\a\b` || mq.CleanPath("/a//b/./") != "/a/b" || mq.CleanPath(`C:\a\`) != `C:\a` || mq.CleanPath("") != "" {
-		t.Error("paths")
+		t.Error("a duplicate name was accepted")
 	}
 }
 

@@ -18,12 +18,12 @@ var checks = []struct{ question, what string }{
 func (g *gatherer) noteUnchecked() {
 	var list []string
 	for _, c := range checks {
-		for _, u := range g.Unanswered {
+		for _, u := range g.Failures {
 			if !strings.HasPrefix(u.Text, c.question) {
 				continue
 			}
-			if u.Why != "" {
-				list = append(list, c.what+", since it "+u.Why)
+			if u.Reason != "" {
+				list = append(list, c.what+", since it "+u.Reason)
 			} else {
 				list = append(list, c.what)
 			}

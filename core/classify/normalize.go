@@ -8,13 +8,13 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Fold gives the form in which questions are compared: every run of white
-// space one blank, none around, the letters a to z in capitals, in quotes too.
+// Fold normalizes text for comparison: it trims and collapses white space and converts
+// a-z to upper case, inside quotes too.
 func Fold(text string) string { return asciiUpper(strings.Join(strings.Fields(text), " ")) }
 
-// Spelling gives the form in which two spellings of one question are the same: that of
-// [Fold], and of MQSC with synonyms in full and without an ALL that is the default.
-func Spelling(language mq.Language, text string) string {
+// Canonical returns a form that is equal for equivalent spellings of a query. It applies
+// [Fold] and, for MQSC, expands synonyms and drops a redundant ALL.
+func Spelling /*rename:Spelling:Canonical*/ (language mq.Language, text string) string {
 	if language != mq.MQSC {
 		return Fold(text)
 	}
@@ -22,31 +22,28 @@ func Spelling(language mq.Language, text string) string {
 	if err != nil {
 		return Fold(text)
 	}
-	if slices.Contains(showAll, command.Object()) && command.Name() != "" {
+	if slices.Contains(allByDefault, command.Object()) && command.Name() != "" {
 		command.Params = slices.DeleteFunc(command.Params, func(p mqsc.Param) bool { return p.Keyword == "ALL" })
 	}
 	return Fold(command.String())
 }
 
-// showAll are the objects of which a DISPLAY that names no attribute shows all.
-var showAll = []string{"CFSTATUS", "SMDS", "SMDSCONN"}
+// allByDefault lists the objects for which DISPLAY shows all attributes by default.
+var allByDefault = []string{"CFSTATUS", "SMDS", "SMDSCONN"}
 
-// VerbObject gives the form of a text that names only its verb and object. A
-// transcript's block with such a text ([OnlyVerbObject]) answers every question
-// with the same form.
+// VerbObject reduces a command to its verb and object. A transcript block whose header
+// has only these ([IsVerbObject]) matches every query with the same result.
+//   - MQSC: the full verb and object type, and TYPE unless it is the default: DISPLAY
+//     QMSTATUS, DISPLAY CFSTATUS TYPE(BACKUP)
+//   - SQL, DB2: the service with its schema, by default QSYS2 or CSQ
+//   - CL, CTL, IDCAMS: the command name
+//   - MVS: the verb and its first operand, as in DISPLAY XCF
 //
-//   - MQSC: verb and object in full without the object's name, and the TYPE
-//     unless it is the default: DISPLAY QMSTATUS, DISPLAY CFSTATUS TYPE(BACKUP)
-//   - SQL, DB2: the service with its schema, QSYS2 or CSQ if none was given
-//   - CL, CTL, IDCAMS: the command's name
-//   - MVS: DISPLAY and what is displayed, as in DISPLAY XCF
-//
-// It is empty for views, JOB, SYSLOG and what the host answers, whose text is
-// one thing, and for a text that can't be read.
+// It returns "" for other languages and for text that cannot be parsed.
 func VerbObject(language mq.Language, text string) string {
 	switch language {
 	case mq.MQSC:
-		form, _ := mqscForm(text)
+		form, _ := mqscVerbObject(text)
 		return form
 	case mq.SQL, mq.DB2:
 		service, _, err := ParseService(text)
@@ -55,19 +52,19 @@ func VerbObject(language mq.Language, text string) string {
 		}
 		return withSchema(language, service)
 	case mq.CL, mq.CTL, mq.IDCAMS, mq.MVS:
-		found, _ := classifyIn(language, text) // a verb that is refused is one all the same
-		return string(found.verb)
+		res, _ := classifyIn(language, text) // a refused command still has a verb
+		return string(res.verb)
 	default:
 		return ""
 	}
 }
 
-// OnlyVerbObject tells whether a text names its verb and object and nothing
-// more: DIS QMSTATUS does, DISPLAY QMSTATUS ALL and DISPLAY QUEUE(A) do not.
-func OnlyVerbObject(language mq.Language, text string) bool {
+// IsVerbObject reports whether text consists of only a verb and object. DIS QMSTATUS
+// does; DISPLAY QMSTATUS ALL and DISPLAY QUEUE(A) do not.
+func OnlyVerbObject /*rename:OnlyVerbObject:IsVerbObject*/ (language mq.Language, text string) bool {
 	switch language {
 	case mq.MQSC:
-		_, only := mqscForm(text)
+		_, only := mqscVerbObject(text)
 		return only
 	case mq.SQL, mq.DB2:
 		_, conditions, err := ParseService(text)
@@ -82,11 +79,12 @@ func OnlyVerbObject(language mq.Language, text string) bool {
 	}
 }
 
-// defaultTypes are the TYPE that a DISPLAY without one shows.
+// defaultTypes maps an object to the default TYPE of its DISPLAY command.
 var defaultTypes = map[string]string{"QMSTATUS": "QMGR", "QSTATUS": "QUEUE", "CFSTATUS": "SUMMARY", "CONN": "CONN"}
 
-// mqscForm gives the form of an MQSC text, and whether the text is no more.
-func mqscForm(text string) (form string, only bool) {
+// mqscVerbObject returns the verb and object of an MQSC command, and whether it has
+// nothing else.
+func mqscVerbObject(text string) (form string, only bool) {
 	command, err := ParseMQSC(text)
 	if err != nil || len(command.Params) == 0 || !slices.Contains(mqscVerbs, command.Verb) {
 		return "", false

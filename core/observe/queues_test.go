@@ -28,41 +28,41 @@ func (r responses) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 func TestReadQueueLoads(t *testing.T) {
 	const status = "QUEUE(A) TYPE(QUEUE) CURDEPTH(3) CURFSIZE(2) MEDIALOG(AMQA000001)\nQUEUE(b.Mixed) TYPE(QUEUE) CURDEPTH(7)\nQUEUE(C) TYPE(QUEUE) CURDEPTH(0) CURFSIZE(1)\n"
 	const local = "QUEUE(A) TYPE(QLOCAL) MAXMSGL(4194304)\nQUEUE(b.Mixed) TYPE(QLOCAL) MAXMSGL(100)\nQUEUE(OTHER) TYPE(QLOCAL) MAXMSGL(5)\nQUEUE(C) TYPE(QLOCAL) MAXMSGL( )\n"
-	const question = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL"
-	told := func(status, local string) responses {
-		return responses{qstatus: status, question: local}
+	const localQuery = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL"
+	respond := func(status, local string) responses {
+		return responses{qstatus: status, localQuery: local}
 	}
-	held := func(name string, depth, file, longest int64) QueueLoad {
+	load := func(name string, depth, file, longest int64) QueueLoad {
 		return QueueLoad{Name: name, Depth: depth, File: file, Longest: longest}
 	}
 	tests := []struct {
-		name   string
-		system responses
-		want   []QueueLoad
-		says   string // of the error; empty: none
+		name    string
+		system  responses
+		want    []QueueLoad
+		wantErr string
 	}{
-		{"all is told", told(status, local), []QueueLoad{held("A", 3, 2<<20, 4194304), held("b.Mixed", 7, -1, 100), held("C", 0, 1<<20, -1)}, ""},
-		{"no longest message", told(status, "AMQ8147I: IBM MQ object * not found.\n"), []QueueLoad{held("A", 3, 2<<20, -1), held("b.Mixed", 7, -1, -1), held("C", 0, 1<<20, -1)}, ""},
-		{"not asked for it", responses{qstatus: status}, []QueueLoad{held("A", 3, 2<<20, -1), held("b.Mixed", 7, -1, -1), held("C", 0, 1<<20, -1)}, ""},
-		{"an answer that is torn", told(status, "QUEUE(A) MAXMSGL(41"), []QueueLoad{held("A", 3, 2<<20, -1), held("b.Mixed", 7, -1, -1), held("C", 0, 1<<20, -1)}, ""},
-		{"nothing is on them", told("QUEUE(A) CURDEPTH(0)\n", local), []QueueLoad{held("A", 0, -1, -1)}, ""},
-		{"a size that is none", told("QUEUE(A) CURDEPTH(0) CURFSIZE(-1)\n", local), []QueueLoad{held("A", 0, -1, -1)}, ""},
+		{"all attributes", respond(status, local), []QueueLoad{load("A", 3, 2<<20, 4194304), load("b.Mixed", 7, -1, 100), load("C", 0, 1<<20, -1)}, ""},
+		{"no MAXMSGL", respond(status, "AMQ8147I: IBM MQ object * not found.\n"), []QueueLoad{load("A", 3, 2<<20, -1), load("b.Mixed", 7, -1, -1), load("C", 0, 1<<20, -1)}, ""},
+		{"no response to DISPLAY QLOCAL", responses{qstatus: status}, []QueueLoad{load("A", 3, 2<<20, -1), load("b.Mixed", 7, -1, -1), load("C", 0, 1<<20, -1)}, ""},
+		{"truncated DISPLAY QLOCAL", respond(status, "QUEUE(A) MAXMSGL(41"), []QueueLoad{load("A", 3, 2<<20, -1), load("b.Mixed", 7, -1, -1), load("C", 0, 1<<20, -1)}, ""},
+		{"empty queues", respond("QUEUE(A) CURDEPTH(0)\n", local), []QueueLoad{load("A", 0, -1, -1)}, ""},
+		{"invalid size", respond("QUEUE(A) CURDEPTH(0) CURFSIZE(-1)\n", local), []QueueLoad{load("A", 0, -1, -1)}, ""},
 
-		{"nobody answers", responses{}, nil, "not answered: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
-		{"no depth", told("QUEUE(A) CURDEPTH(3)\nQUEUE(B) TYPE(QUEUE)\n", local), nil, `queue "B" has no depth: CURDEPTH()`},
-		{"a depth that is none", told("QUEUE(A) CURDEPTH(-3)\n", local), nil, "CURDEPTH(-3)"},
-		{"no name", told("TYPE(QUEUE) CURDEPTH(3)\n", local), nil, `queue "" has no depth`},
-		{"no queue", told("AMQ8147I: IBM MQ object * not found.\n", local), nil, "shows no queue"},
-		{"torn", told("QUEUE(A) CURDEPTH(3", local), nil, "DISPLAY QSTATUS"},
-		{"not understood", told("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QSTATUS(*)\n", local), nil, "could not read the command"},
+		{"no response", responses{}, nil, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
+		{"no depth", respond("QUEUE(A) CURDEPTH(3)\nQUEUE(B) TYPE(QUEUE)\n", local), nil, `queue "B" has no depth: CURDEPTH()`},
+		{"invalid depth", respond("QUEUE(A) CURDEPTH(-3)\n", local), nil, "CURDEPTH(-3)"},
+		{"no name", respond("TYPE(QUEUE) CURDEPTH(3)\n", local), nil, `queue "" has no depth`},
+		{"no queue", respond("AMQ8147I: IBM MQ object * not found.\n", local), nil, "shows no queue"},
+		{"truncated", respond("QUEUE(A) CURDEPTH(3", local), nil, "DISPLAY QSTATUS"},
+		{"syntax error", respond("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QSTATUS(*)\n", local), nil, "reported a syntax error"},
 	}
 	for _, test := range tests {
 		got, err := ReadQueueLoads(t.Context(), test.system, ibmiTarget)
-		if (err == nil) != (test.says == "") || err != nil && !strings.Contains(err.Error(), test.says) {
+		if (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
 			t.Errorf("%s: %v", test.name, err)
 		}
 		for i := range got {
-			got[i].Image, got[i].ImageTold = "", false // TestReadQueueImages
+			got[i].Image, got[i].ImageTold = "", false // covered by TestReadQueueImages
 		}
 		if !slices.Equal(got, test.want) {
 			t.Errorf("%s: %+v", test.name, got)
@@ -74,18 +74,17 @@ func TestReadQueueLoads(t *testing.T) {
 	}
 }
 
-// What tells of the images of queues: MEDIALOG in a level that prints it, and
-// IMGRCOVQ in one that knows it, which on Multiplatforms is asked for whether
-// anything is on the queues or not.
+// MEDIALOG and IMGRCOVQ are read if the version supports them. On Multiplatforms IMGRCOVQ
+// is queried even if all queues are empty.
 func TestReadQueueImages(t *testing.T) {
-	const question = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
+	const localQuery = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
 	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
 	status := "QUEUE(A) CURDEPTH(0) MEDIALOG(S0000001.LOG)\nQUEUE(B) CURDEPTH(0) MEDIALOG( )\nQUEUE(C) CURDEPTH(0)\n"
 	for local, want := range map[string]string{
 		"QUEUE(A) MAXMSGL(1) IMGRCOVQ(QMGR) USAGE(NORMAL)\nQUEUE(B) MAXMSGL(1) IMGRCOVQ(NO) USAGE(XMITQ)\n": "A S0000001.LOG true QMGR, B  true NO, C  false ",
 		"AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QLOCAL(*)\n":    "A S0000001.LOG true , B  true , C  false ",
 	} {
-		loads, err := ReadQueueLoads(t.Context(), responses{qstatus: status, question: local}, target)
+		loads, err := ReadQueueLoads(t.Context(), responses{qstatus: status, localQuery: local}, target)
 		var got []string
 		for _, q := range loads {
 			got = append(got, fmt.Sprintf("%s %s %v %s", q.Name, q.Image, q.ImageTold, q.Recoverable))

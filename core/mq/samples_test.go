@@ -1,4 +1,4 @@
-package observe
+package mq_test
 
 import (
 	"strings"
@@ -15,9 +15,9 @@ func selections(text string) []mq.Selection {
 	return mq.Question{Language: mq.History, Text: text}.Selections()
 }
 
-const everyPick = "samples smds-used:largest smds-extents:before:2026-05-28T00:00:00Z structure-used:all smds-used:of:APPSTR1/QMA1 backup-size:of:APPSTR1/"
+const allSelectors = "samples smds-used:largest smds-extents:before:2026-05-28T00:00:00Z structure-used:all smds-used:of:APPSTR1/QMA1 backup-size:of:APPSTR1/"
 
-func TestSamplesQuestion(t *testing.T) {
+func TestSamplesQuery(t *testing.T) {
 	want := []mq.Selection{
 		{Kind: "smds-used", Pick: mq.PickLargest},
 		{Kind: "smds-extents", Pick: mq.PickBefore, Before: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))},
@@ -25,10 +25,10 @@ func TestSamplesQuestion(t *testing.T) {
 		{Kind: "smds-used", Pick: mq.PickOf, Library: "APPSTR1", Segment: "QMA1"},
 		{Kind: "backup-size", Pick: mq.PickOf, Library: "APPSTR1"},
 	}
-	if got := mq.SamplesQuestion(want...); got != everyPick {
+	if got := mq.SamplesQuestion(want...); got != allSelectors {
 		t.Error(got)
 	}
-	for _, text := range []string{everyPick, strings.ToLower(everyPick), classify.Fold(everyPick)} {
+	for _, text := range []string{allSelectors, strings.ToLower(allSelectors), classify.Fold(allSelectors)} {
 		if diff := cmp.Diff(want, selections(text)); diff != "" {
 			t.Errorf("%s: %s", text, diff)
 		}
@@ -38,14 +38,14 @@ func TestSamplesQuestion(t *testing.T) {
 			t.Errorf("%q is read as %v", text, got)
 		}
 	}
-	if got := (mq.Question{Language: mq.HoldOn, Text: everyPick}).Selections(); got != nil {
-		t.Errorf("of holds: %v", got)
+	if got := (mq.Question{Language: mq.HoldOn, Text: allSelectors}).Selections(); got != nil {
+		t.Errorf("HOLD query: %v", got)
 	}
 }
 
-// Whatever a plugin writes, what is read of it is written and read as the same again.
+// FuzzSelections checks that parsed selections survive a round trip.
 func FuzzSelections(f *testing.F) {
-	f.Add(everyPick)
+	f.Add(allSelectors)
 	f.Fuzz(func(t *testing.T, text string) {
 		read := selections(text)
 		if diff := cmp.Diff(read, selections(mq.SamplesQuestion(read...))); diff != "" {

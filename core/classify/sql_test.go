@@ -7,8 +7,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
-
-	"github.com/mqhk/mqhk/core/mq"
 )
 
 func TestParseService(t *testing.T) {
@@ -41,26 +39,26 @@ func TestParseService(t *testing.T) {
 
 func TestParseServiceErrors(t *testing.T) {
 	tests := map[string]string{
-		"":                       "no name",
-		"1X":                     "no name",
-		"\"X\"":                  "no name",
+		"":                       "no service or table name",
+		"1X":                     "no service or table name",
+		"\"X\"":                  "no service or table name",
 		"A.":                     "a schema without a service",
 		"A.B.C":                  "where a blank was expected",
 		"select 1":               "begins a statement",
 		"WITH":                   "begins a statement",
-		"X WHERE A='b'":          "no = behind the column WHERE",
+		"X WHERE A='b'":          "missing = after column WHERE",
 		"X A=b":                  "not in quotes",
 		"X A='b":                 "not closed",
 		"X A='b'C='d'":           "where a blank was expected",
-		"X AND A='b'":            "no = behind the column AND",
-		"X A='b' OR C='d'":       "no = behind the column OR",
+		"X AND A='b'":            "missing = after column AND",
+		"X A='b' OR C='d'":       "missing = after column OR",
 		"X A='b' --":             "where a column was expected",
 		"X A='b'; DROP":          "where a blank was expected",
 		"X(1)":                   "where a blank was expected",
-		"X A='b' AND":            "no = behind the column AND",
+		"X A='b' AND":            "missing = after column AND",
 		"X A='b\nc'":             "line end",
 		"X\tA='b'":               "control character",
-		"X A='b' UNION SELECT 1": "no = behind the column UNION",
+		"X A='b' UNION SELECT 1": "missing = after column UNION",
 	}
 	for text, want := range tests {
 		if service, _, err := ParseService(text); err == nil || !strings.Contains(err.Error(), want) {
@@ -87,50 +85,4 @@ func TestParseServiceRoundTrip(t *testing.T) {
 			t.Fatalf("%q: %v\n%s", text, err, cmp.Diff(want, got))
 		}
 	})
-}
-
-func TestFold(t *testing.T) {
-	if got := Fold("  dis\tqmgr \n 'a  b' "); got != "DIS QMGR 'A B'" {
-		t.Errorf("%q", got)
-	}
-}
-
-func TestVerbObject(t *testing.T) {
-	tests := []struct {
-		language   mq.Language
-		text, form string
-		only       bool
-	}{
-		{mq.MQSC, "DISPLAY QMSTATUS", "DISPLAY QMSTATUS", true},
-		{mq.MQSC, "dis qmstatus all", "DISPLAY QMSTATUS", false},
-		{mq.MQSC, "DIS QMSTATUS TYPE(QMGR) LOG", "DISPLAY QMSTATUS", false},
-		{mq.MQSC, "DIS Q(A) CURDEPTH", "DISPLAY QUEUE", false},
-		{mq.MQSC, "DISPLAY CFSTATUS TYPE(BACKUP)", "DISPLAY CFSTATUS TYPE(BACKUP)", true},
-		{mq.MQSC, "DISPLAY CFSTATUS(X) TYPE(backup)", "DISPLAY CFSTATUS TYPE(BACKUP)", false},
-		{mq.MQSC, "DISPLAY CFSTATUS(X)", "DISPLAY CFSTATUS", false},
-		{mq.MQSC, "DISPLAY", "", false},
-		{mq.MQSC, "FOO BAR", "", false},
-		{mq.SQL, "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='X'", "QSYS2.JOURNAL_INFO", false},
-		{mq.SQL, "journal_info", "QSYS2.JOURNAL_INFO", true},
-		{mq.DB2, "ADMIN_B_STRBACKUP", "CSQ.ADMIN_B_STRBACKUP", true},
-		{mq.SQL, "SELECT 1", "", false},
-		{mq.CL, "WRKJRNA JRN(A/B) OUTPUT(*PRINT)", "WRKJRNA", false},
-		{mq.CL, "DSPMQMVER", "DSPMQMVER", true},
-		{mq.CTL, "dspmq -m QM1", "DSPMQ", false},
-		{mq.CTL, "dspmq", "DSPMQ", true},
-		{mq.IDCAMS, "LISTC ENT(A)", "LISTCAT", false},
-		{mq.IDCAMS, "LISTCAT", "LISTCAT", true},
-		{mq.MVS, "D XCF,STRUCTURE", "DISPLAY XCF", false},
-		{mq.MVS, "D XCF", "DISPLAY XCF", true},
-		{mq.LogDir, "/var/mqm", "", false},
-		{mq.Store, "", "", false},
-	}
-	for _, test := range tests {
-		if form := VerbObject(test.language, test.text); form != test.form {
-			t.Errorf("%s %q: %q, want %q", test.language, test.text, form, test.form)
-		}
-		if only := OnlyVerbObject(test.language, test.text); only != test.only {
-			t.Errorf("%s %q: only is %v", test.language, test.text, only)
-		}
-	}
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// statusOnly answers DISPLAY QMSTATUS and nothing else.
-type statusOnly struct {
+// statusQuerier responds only to DISPLAY QMSTATUS and the QMID query.
+type statusQuerier struct {
 	body string
 	at   time.Time
 }
 
-func (s statusOnly) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (s statusQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	if q.Text != "DISPLAY QMSTATUS ALL" && q.Text != QMIDQuestion {
 		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
@@ -24,30 +24,30 @@ func (s statusOnly) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	return mq.Answer{Body: []byte(s.body), At: s.at}, nil
 }
 
-func TestReadStarted(t *testing.T) {
+func TestReadStartTime(t *testing.T) {
 	const running = "QMNAME(QM1) STATUS(RUNNING) STARTDA(2026-05-27) STARTTI(10.15.30)"
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	tests := []struct{ name, body, zone, want string }{
 		{"running", running, "Europe/Berlin", "2026-05-27T10:15:30+02:00"},
 		{"another zone", running, "America/New_York", "2026-05-27T10:15:30-04:00"},
-		{"the hour that comes twice", "QMNAME(QM1) STATUS(RUNNING) STARTDA(2026-10-25) STARTTI(02.30.00)", "Europe/Berlin", "2026-10-25T02:30:00+02:00"},
-		{"of another queue manager beside it", running + "\n\nQMNAME(QM2) STATUS(RUNNING) STARTDA(2026-05-28) STARTTI(10.15.30)", "Europe/Berlin", "2026-05-27T10:15:30+02:00"},
-		{"zone not known: by the offset of now, and an hour early, since the clocks may have been changed", running, "", "2026-05-27T09:15:30Z"},
+		{"ambiguous hour", "QMNAME(QM1) STATUS(RUNNING) STARTDA(2026-10-25) STARTTI(02.30.00)", "Europe/Berlin", "2026-10-25T02:30:00+02:00"},
+		{"another queue manager listed too", running + "\n\nQMNAME(QM2) STATUS(RUNNING) STARTDA(2026-05-28) STARTTI(10.15.30)", "Europe/Berlin", "2026-05-27T10:15:30+02:00"},
+		{"zone unknown: current offset, an hour early", running, "", "2026-05-27T09:15:30Z"},
 		{"no such zone", running, "Europe/Nowhere", ""},
 		{"starting", "QMNAME(QM1) STATUS(STARTING) STARTDA(2026-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
 		{"ending", "QMNAME(QM1) STATUS(QUIESCING) STARTDA(2026-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
 		{"no state", "QMNAME(QM1) STARTDA(2026-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
 		{"no day", "QMNAME(QM1) STATUS(RUNNING) STARTDA( ) STARTTI(10.15.30)", "Europe/Berlin", ""},
 		{"no time of day", "QMNAME(QM1) STATUS(RUNNING) STARTDA(2026-05-27)", "Europe/Berlin", ""},
-		{"no date", "QMNAME(QM1) STATUS(RUNNING) STARTDA(2026-02-30) STARTTI(10.15.30)", "Europe/Berlin", ""},
+		{"invalid date", "QMNAME(QM1) STATUS(RUNNING) STARTDA(2026-02-30) STARTTI(10.15.30)", "Europe/Berlin", ""},
 		{"twice", running + "\n\n" + running, "Europe/Berlin", ""},
-		{"still to come", "QMNAME(QM1) STATUS(RUNNING) STARTDA(2027-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
-		{"of another", "QMNAME(QM2) STATUS(RUNNING) STARTDA(2026-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
+		{"in the future", "QMNAME(QM1) STATUS(RUNNING) STARTDA(2027-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
+		{"wrong queue manager", "QMNAME(QM2) STATUS(RUNNING) STARTDA(2026-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
 		{"not available", "", "Europe/Berlin", ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			got, ok := ReadStarted(t.Context(), statusOnly{test.body, now}, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: test.zone})
+			got, ok := ReadStarted(t.Context(), statusQuerier{test.body, now}, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: test.zone})
 			if text := got.Format(time.RFC3339); ok != (test.want != "") || ok && text != test.want {
 				t.Errorf("%s, %v; want %q", text, ok, test.want)
 			}
@@ -55,20 +55,20 @@ func TestReadStarted(t *testing.T) {
 	}
 }
 
-func TestReadCreated(t *testing.T) {
+func TestReadCreationTime(t *testing.T) {
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
-	const told = "QMNAME(QM1) QMID(QM_1_2026-05-27_10.15.30)"
+	const qmid = "QMNAME(QM1) QMID(QM_1_2026-05-27_10.15.30)"
 	tests := []struct{ name, body, zone, want string }{
-		{"told", told, "Europe/Berlin", "2026-05-27T10:15:30+02:00"},
-		{"zone not known: an hour early", told, "", "2026-05-27T09:15:30Z"},
+		{"valid", qmid, "Europe/Berlin", "2026-05-27T10:15:30+02:00"},
+		{"zone not known: an hour early", qmid, "", "2026-05-27T09:15:30Z"},
 		{"log start is not the creation time", "QMNAME(QM1) LOGSTRDA(2026-05-27) LOGSTRTI(10:15:30)", "Europe/Berlin", ""},
-		{"twice", told + "\n\n" + told, "Europe/Berlin", ""},
-		{"of another", "QMNAME(QM2) QMID(QM2_2026-05-27_10.15.30)", "Europe/Berlin", ""},
-		{"still to come", "QMNAME(QM1) QMID(QM1_2027-05-27_10.15.30)", "Europe/Berlin", ""},
+		{"twice", qmid + "\n\n" + qmid, "Europe/Berlin", ""},
+		{"wrong queue manager", "QMNAME(QM2) QMID(QM2_2026-05-27_10.15.30)", "Europe/Berlin", ""},
+		{"in the future", "QMNAME(QM1) QMID(QM1_2027-05-27_10.15.30)", "Europe/Berlin", ""},
 		{"not available", "", "Europe/Berlin", ""},
 	}
 	for _, test := range tests {
-		got, ok := ReadCreated(t.Context(), statusOnly{test.body, now}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: test.zone})
+		got, ok := ReadCreated(t.Context(), statusQuerier{test.body, now}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: test.zone})
 		if text := got.Format(time.RFC3339); ok != (test.want != "") || ok && text != test.want {
 			t.Errorf("%s: %s, %v; want %q", test.name, text, ok, test.want)
 		}

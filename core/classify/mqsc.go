@@ -9,21 +9,21 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-func classifyMQSC(text string) (ruled, error) {
+func classifyMQSC(text string) (result, error) {
 	command, err := ParseMQSC(text)
 	if err != nil {
-		return ruled{}, err
+		return result{}, err
 	}
 	verb, object := command.Verb, command.Object()
-	found := ruled{verb: Verb(strings.TrimSuffix(verb+" "+object, " "))}
+	res := result{verb: Verb(strings.TrimSuffix(verb+" "+object, " "))}
 	if !slices.Contains(mqscVerbs, verb) {
-		return found, fmt.Errorf("the verb %s is not known", verb)
+		return res, fmt.Errorf("the verb %s is not known", verb)
 	}
 	if object == "" {
-		return found, fmt.Errorf("%s of nothing", verb)
+		return res, fmt.Errorf("%s has no object", verb)
 	}
-	found.class, err = mqscClass(command)
-	return found, err
+	res.class, err = mqscClass(command)
+	return res, err
 }
 
 // ParseMQSC parses one command and expands the synonyms of its verb and object:
@@ -34,15 +34,15 @@ func ParseMQSC(text string) (mqsc.Command, error) {
 	if err != nil {
 		return command, err
 	}
-	if commentWithin(text) {
-		return command, errors.New("a comment line behind the first line of a command")
+	if hasInnerComment(text) {
+		return command, errors.New("a comment line inside a command")
 	}
-	spellOut(&command)
+	expandAbbreviations(&command)
 	return command, nil
 }
 
-// spellOut writes the verb and the object of a command in full.
-func spellOut(command *mqsc.Command) {
+// expandAbbreviations rewrites the verb and object of a command in full.
+func expandAbbreviations(command *mqsc.Command) {
 	command.Verb = mqscVerb(command.Verb)
 	if len(command.Params) > 0 {
 		first := &command.Params[0]
@@ -52,7 +52,7 @@ func spellOut(command *mqsc.Command) {
 	}
 }
 
-func commentWithin(text string) bool {
+func hasInnerComment(text string) bool {
 	begun := false
 	for line := range strings.SplitSeq(text, "\n") {
 		line = strings.TrimLeft(line, " \t\r")
@@ -64,30 +64,30 @@ func commentWithin(text string) bool {
 	return false
 }
 
-// mqscVerb gives the verb of which a word is the only possible abbreviation,
-// of three letters or more; else the word.
+// mqscVerb expands word if it is an unambiguous abbreviation of at least three letters,
+// and otherwise returns it unchanged.
 func mqscVerb(word string) string {
 	if word == "REV" { // the documented synonym of RVERIFY
 		return "RVERIFY"
 	}
-	fits := ""
+	match := ""
 	for _, verb := range mqscVerbs {
 		if len(word) < 3 || !strings.HasPrefix(verb, word) {
 			continue
 		}
-		if fits != "" {
+		if match != "" {
 			return word
 		}
-		fits = verb
+		match = verb
 	}
-	if fits == "" {
+	if match == "" {
 		return word
 	}
-	return fits
+	return match
 }
 
-// mqscClass looks a command up. The order matters: what lets go and what is
-// never done come first.
+// mqscClass classifies an MQSC command. Never and Release must be checked before the
+// allowed changes.
 func mqscClass(command mqsc.Command) (Class, error) {
 	verb, object := command.Verb, command.Object()
 	has := func(keyword string) bool { _, ok := command.Get(keyword); return ok }
@@ -95,38 +95,37 @@ func mqscClass(command mqsc.Command) (Class, error) {
 	switch {
 	case verb == "DISPLAY":
 		return Display, nil
-	case verb == "RECOVER", slices.Contains(mqscNever, pair), holds(command, "TYPE", "ARCHLOG"), has("ARCHLOG"):
+	case verb == "RECOVER", slices.Contains(mqscNever, pair), hasValue(command, "TYPE", "ARCHLOG"), has("ARCHLOG"):
 		return Never, nil
 	case (pair == "SUSPEND QMGR" || pair == "RESUME QMGR") && has("LOG"):
 		return Never, nil
 	case pair == "SET LOG" && has("ARCHIVED"):
 		return Release, nil
-	case pair == "RESET QMGR" && !mqscResets(command):
-		return Unknown, errors.New("RESET QMGR of a type that is not known")
+	case pair == "RESET QMGR" && !hasAllowedResetType(command):
+		return Unknown, errors.New("RESET QMGR with a missing or unsupported TYPE")
 	}
 	if why, ok := mqscRefused[pair]; ok {
 		return Unknown, fmt.Errorf("%s: %s", pair, why)
 	}
 	for _, keyword := range []string{"RECOVER", "IMGRCOVQ", "IMGRCOVO"} {
-		if holds(command, keyword, "NO") {
-			return Unknown, fmt.Errorf("%s %s(NO) takes away what a recovery depends on", pair, keyword)
+		if hasValue(command, keyword, "NO") {
+			return Unknown, fmt.Errorf("%s %s(NO) disables recovery", pair, keyword)
 		}
 	}
 	if slices.Contains(mqscChanges[verb], object) {
 		return Change, nil
 	}
-	return Unknown, fmt.Errorf("%s is in no table", pair)
+	return Unknown, fmt.Errorf("%s is not on the allow-list", pair)
 }
 
-// mqscResets tells whether every TYPE of a RESET QMGR is one that changes no
-// more than it should, and there is one.
-func mqscResets(command mqsc.Command) bool {
+// hasAllowedResetType reports whether RESET QMGR has exactly one TYPE and it is allowed.
+func hasAllowedResetType(command mqsc.Command) bool {
 	count := 0
 	for _, param := range command.Params {
 		if param.Keyword != "TYPE" {
 			continue
 		}
-		if len(param.Values) != 1 || !slices.Contains([]string{"ADVANCELOG", "STATISTICS", "PUBSUB", "REDUCELOG"}, param.Values[0]) {
+		if len(param.Values) != 1 || !slices.Contains(mqscResetTypes, param.Values[0]) {
 			return false
 		}
 		count++
@@ -134,9 +133,8 @@ func mqscResets(command mqsc.Command) bool {
 	return count == 1
 }
 
-// holds tells whether any parameter of that keyword has the value, in any
-// case.
-func holds(command mqsc.Command, keyword, value string) bool {
+// hasValue reports whether any parameter with the keyword has the value, ignoring case.
+func hasValue(command mqsc.Command, keyword, value string) bool {
 	for _, param := range command.Params {
 		if param.Keyword == keyword && slices.ContainsFunc(param.Values, func(v string) bool { return strings.EqualFold(v, value) }) {
 			return true

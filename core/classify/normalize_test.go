@@ -1,0 +1,53 @@
+package classify
+
+import (
+	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+func TestFold(t *testing.T) {
+	if got := Fold("  dis\tqmgr \n 'a  b' "); got != "DIS QMGR 'A B'" {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestVerbObject(t *testing.T) {
+	tests := []struct {
+		language   mq.Language
+		text, form string
+		only       bool
+	}{
+		{mq.MQSC, "DISPLAY QMSTATUS", "DISPLAY QMSTATUS", true},
+		{mq.MQSC, "dis qmstatus all", "DISPLAY QMSTATUS", false},
+		{mq.MQSC, "DIS QMSTATUS TYPE(QMGR) LOG", "DISPLAY QMSTATUS", false},
+		{mq.MQSC, "DIS Q(A) CURDEPTH", "DISPLAY QUEUE", false},
+		{mq.MQSC, "DISPLAY CFSTATUS TYPE(BACKUP)", "DISPLAY CFSTATUS TYPE(BACKUP)", true},
+		{mq.MQSC, "DISPLAY CFSTATUS(X) TYPE(backup)", "DISPLAY CFSTATUS TYPE(BACKUP)", false},
+		{mq.MQSC, "DISPLAY CFSTATUS(X)", "DISPLAY CFSTATUS", false},
+		{mq.MQSC, "DISPLAY", "", false},
+		{mq.MQSC, "FOO BAR", "", false},
+		{mq.SQL, "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='X'", "QSYS2.JOURNAL_INFO", false},
+		{mq.SQL, "journal_info", "QSYS2.JOURNAL_INFO", true},
+		{mq.DB2, "ADMIN_B_STRBACKUP", "CSQ.ADMIN_B_STRBACKUP", true},
+		{mq.SQL, "SELECT 1", "", false},
+		{mq.CL, "WRKJRNA JRN(A/B) OUTPUT(*PRINT)", "WRKJRNA", false},
+		{mq.CL, "DSPMQMVER", "DSPMQMVER", true},
+		{mq.CTL, "dspmq -m QM1", "DSPMQ", false},
+		{mq.CTL, "dspmq", "DSPMQ", true},
+		{mq.IDCAMS, "LISTC ENT(A)", "LISTCAT", false},
+		{mq.IDCAMS, "LISTCAT", "LISTCAT", true},
+		{mq.MVS, "D XCF,STRUCTURE", "DISPLAY XCF", false},
+		{mq.MVS, "D XCF", "DISPLAY XCF", true},
+		{mq.LogDir, "/var/mqm", "", false},
+		{mq.Store, "", "", false},
+	}
+	for _, test := range tests {
+		if form := VerbObject(test.language, test.text); form != test.form {
+			t.Errorf("%s %q: %q, want %q", test.language, test.text, form, test.form)
+		}
+		if only := OnlyVerbObject(test.language, test.text); only != test.only {
+			t.Errorf("%s %q: only is %v", test.language, test.text, only)
+		}
+	}
+}

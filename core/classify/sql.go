@@ -1,0 +1,147 @@
+package classify
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Condition is a COLUMN='value' filter of an SQL or DB2 query.
+type Condition struct{ Column, Value string }
+
+// ParseService parses an SQL or DB2 query: a service or table name with an optional
+// schema, followed by COLUMN='value' conditions separated by blanks or AND. A doubled
+// quote in a value stands for one quote. Names are returned in upper case.
+//
+// The query is not an SQL statement, and text that starts like one is rejected. The
+// connection builds the SELECT from the result.
+func ParseService(text string) (service string, conditions []Condition, err error) {
+	if err := checkOneLine(text); err != nil {
+		return "", nil, err
+	}
+	r := serviceScanner{text}
+	r.skipBlanks()
+	service = r.name()
+	if strings.HasPrefix(r.rest, ".") && service != "" {
+		r.rest = r.rest[1:]
+		name := r.name()
+		if name == "" {
+			return "", nil, errors.New("a schema without a service")
+		}
+		service += "." + name
+	}
+	switch {
+	case service == "":
+		return "", nil, errors.New("no service or table name")
+	case slices.Contains(statementKeywords, service):
+		return "", nil, fmt.Errorf("%s begins a statement; give only the name of a service", service)
+	}
+	for r.skipBlanks() && r.rest != "" {
+		condition, err := r.condition(len(conditions) > 0)
+		if err != nil {
+			return "", nil, fmt.Errorf("%s: %w", service, err)
+		}
+		conditions = append(conditions, condition)
+	}
+	if r.rest != "" {
+		return "", nil, fmt.Errorf("%s: %.8q where a blank was expected", service, r.rest)
+	}
+	return service, conditions, nil
+}
+
+// statementKeywords lists the words that begin an SQL statement.
+var statementKeywords = []string{
+	"SELECT", "WITH", "VALUES", "CALL", "INSERT", "UPDATE", "DELETE", "MERGE", "TRUNCATE", "DROP", "CREATE", "ALTER", "RENAME", "SET",
+	"LOCK", "GRANT", "REVOKE", "BEGIN", "COMMIT", "ROLLBACK", "DECLARE", "EXECUTE", "PREPARE", "COMMENT", "LABEL", "CL",
+}
+
+// serviceScanner holds the unparsed rest of a query.
+type serviceScanner struct{ rest string }
+
+// skipBlanks skips blanks and reports whether there were any.
+func (r *serviceScanner) skipBlanks() bool {
+	rest := strings.TrimLeft(r.rest, " ")
+	skipped := len(rest) < len(r.rest)
+	r.rest = rest
+	return skipped
+}
+
+// name scans an unquoted SQL name and returns it in upper case, or "" if there is none.
+func (r *serviceScanner) name() string {
+	end := 0
+	for end < len(r.rest) {
+		c := r.rest[end]
+		letter := 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'
+		if !letter && (end == 0 || !('0' <= c && c <= '9') && c != '_' && c != '#' && c != '@' && c != '$') {
+			break
+		}
+		end++
+	}
+	name := asciiUpper(r.rest[:end])
+	r.rest = r.rest[end:]
+	return name
+}
+
+// condition scans COLUMN='value', preceded by an optional AND if allowAnd is set.
+func (r *serviceScanner) condition(allowAnd bool) (Condition, error) {
+	column := r.name()
+	if column == "AND" && allowAnd && r.skipBlanks() {
+		column = r.name()
+	}
+	if column == "" {
+		return Condition{}, fmt.Errorf("%.8q where a column was expected", r.rest)
+	}
+	r.skipBlanks()
+	if !strings.HasPrefix(r.rest, "=") {
+		return Condition{}, fmt.Errorf("missing = after column %s", column)
+	}
+	r.rest = r.rest[1:]
+	r.skipBlanks()
+	if !strings.HasPrefix(r.rest, "'") {
+		return Condition{}, fmt.Errorf("the value of %s is not in quotes", column)
+	}
+	var value strings.Builder
+	for text := r.rest[1:]; ; {
+		part, after, closed := strings.Cut(text, "'")
+		if !closed {
+			return Condition{}, fmt.Errorf("the value of %s is not closed", column)
+		}
+		value.WriteString(part)
+		if !strings.HasPrefix(after, "'") {
+			r.rest = after
+			return Condition{column, value.String()}, nil
+		}
+		value.WriteByte('\'')
+		text = after[1:]
+	}
+}
+
+func classifyService(language mq.Language, text string) (result, error) {
+	service, _, err := ParseService(text)
+	if err != nil {
+		return result{}, err
+	}
+	service = withSchema(language, service)
+	res := result{Display, Verb(service)}
+	schema, _, _ := strings.Cut(service, ".")
+	switch {
+	case !slices.Contains(allowedSchemas[language], schema):
+		return res, fmt.Errorf("the schema %s is not one of %s", schema, strings.Join(allowedSchemas[language], ", "))
+	case slices.Contains(forbiddenServices, service):
+		return res, fmt.Errorf("%s has side effects or exposes message bodies", service)
+	case strings.Contains(service, "DLTJRNRCV"):
+		return res, errors.New("service name contains DLTJRNRCV")
+	}
+	return res, nil
+}
+
+// withSchema adds the default schema to an unqualified service name.
+func withSchema(language mq.Language, service string) string {
+	if strings.Contains(service, ".") {
+		return service
+	}
+	return allowedSchemas[language][0] + "." + service
+}

@@ -1,0 +1,169 @@
+package classify
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// classifyIDCAMS classifies an access method services command. Every DELETE counts as a
+// Release, whichever data set it names.
+func classifyIDCAMS(text string) (result, error) {
+	command, err := joinIDCAMSLines(text)
+	if err != nil {
+		return result{}, err
+	}
+	words, err := idcamsKeywords(command)
+	if err != nil {
+		return result{}, err
+	}
+	verb := words[0]
+	if full, ok := map[string]string{"LISTC": "LISTCAT", "DEL": "DELETE"}[verb]; ok {
+		verb = full
+	}
+	res := result{verb: Verb(verb)}
+	switch verb {
+	case "LISTCAT":
+		for _, word := range words[1:] {
+			if !slices.Contains(listcatKeywords, word) {
+				return res, fmt.Errorf("LISTCAT with %s is not on the allow-list", word)
+			}
+		}
+		res.class = Display
+	case "DELETE":
+		res.class = Release
+	default:
+		return res, fmt.Errorf("IDCAMS command %s is not on the allow-list", verb)
+	}
+	return res, nil
+}
+
+// joinIDCAMSLines joins lines continued with - or + and removes comments. It rejects
+// lines over 72 characters, because IDCAMS would not see a continuation character beyond
+// that column.
+func joinIDCAMSLines(text string) (string, error) {
+	var b strings.Builder
+	more := true
+	for i, line := range strings.Split(text, "\n") {
+		line = strings.TrimSuffix(line, "\r")
+		if err := checkOneLine(line); err != nil {
+			return "", err
+		}
+		if len(line) > 72 {
+			return "", fmt.Errorf("line %d is longer than 72 characters", i+1)
+		}
+		line = strings.TrimRight(stripComments(line), " ")
+		if line == "" {
+			continue
+		}
+		if !more {
+			return "", fmt.Errorf("a second command in line %d", i+1)
+		}
+		last := line[len(line)-1]
+		if more = last == '-' || last == '+'; more {
+			line = line[:len(line)-1]
+		}
+		b.WriteString(strings.TrimLeft(line, " ") + " ")
+	}
+	return b.String(), nil
+}
+
+// stripComments replaces each comment that ends on the line with a blank. An unterminated
+// comment is left in place and fails to parse later.
+func stripComments(line string) string {
+	for {
+		before, rest, res := strings.Cut(line, "/*")
+		_, after, closed := strings.Cut(rest, "*/")
+		if !res || !closed || strings.Count(before, "'")%2 == 1 {
+			return line
+		}
+		line = before + " " + after
+	}
+}
+
+var idcamsKeyword = regexp.MustCompile(`^[A-Z]+`)
+
+// idcamsKeywords returns the command name and its keywords, without their parenthesized
+// values.
+func idcamsKeywords(text string) ([]string, error) {
+	var words []string
+	for rest := strings.TrimLeft(asciiUpper(text), " "); rest != ""; {
+		word := idcamsKeyword.FindString(rest)
+		if word == "" {
+			return nil, fmt.Errorf("%.8q is not a keyword", rest)
+		}
+		words = append(words, word)
+		rest = strings.TrimLeft(rest[len(word):], " ")
+		if strings.HasPrefix(rest, "(") {
+			end := strings.IndexByte(rest, ')')
+			if end < 0 || strings.ContainsAny(rest[1:end], "(;/") {
+				return nil, errors.New("unbalanced parentheses or unsupported characters in parentheses")
+			}
+			rest = strings.TrimLeft(rest[end+1:], " ")
+		}
+	}
+	if len(words) == 0 {
+		return nil, errors.New("there is no command")
+	}
+	return words, nil
+}
+
+// consoleCommand captures the verb, the object and the rest of a console command.
+var consoleCommand = regexp.MustCompile(`^[ ]*([A-Z]+)(?:[ ]+([A-Z0-9]*)(.*))?$`)
+
+// classifyConsole classifies an MVS console command. Only DISPLAY is allowed. MQ
+// commands, which have a command prefix, must be sent as MQSC.
+func classifyConsole(text string) (result, error) {
+	if err := checkOneLine(text); err != nil {
+		return result{}, err
+	}
+	if strings.ContainsRune(text, ';') {
+		return result{}, errors.New("a semicolon may separate two console commands")
+	}
+	parts := consoleCommand.FindStringSubmatch(asciiUpper(text))
+	if parts == nil {
+		return result{}, errors.New("not a recognized console command")
+	}
+	verb, object := parts[1], parts[2]
+	if full, ok := map[string]string{"D": "DISPLAY", "R": "REPLY"}[verb]; ok {
+		verb = full
+	}
+	res := result{verb: Verb(strings.TrimSuffix(verb+" "+object, " "))}
+	switch {
+	case verb == "DISPLAY" && object != "":
+		res.class = Display
+	case verb == "REPLY", verb == "SETXCF" && object == "FORCE":
+		res.class = Never // it could be the reply to CSQJ245D
+	case slices.Contains(consoleWrappers, verb):
+		return res, wrapperError(verb, text)
+	default:
+		return res, fmt.Errorf("console command %s is not on the allow-list", verb)
+	}
+	return res, nil
+}
+
+var jobWord = regexp.MustCompile(`[A-Z0-9]+`)
+
+// classifyJob classifies a request for a utility's output. It refuses utilities that
+// change the BSDS or a log data set, and classifies their most dangerous statements as
+// Never.
+func classifyJob(text string) (result, error) {
+	res := result{class: Display, verb: Verb(mq.Job)}
+	if err := checkOneLine(text); err != nil {
+		return res, err
+	}
+	for _, word := range jobWord.FindAllString(asciiUpper(text), -1) {
+		switch word {
+		case "FORCE", "CHECKPT", "HIGHRBA":
+			res.class = Never
+			return res, nil
+		case "CSQJU003", "CSQJUFMT":
+			return res, fmt.Errorf("%s changes the BSDS or a log data set", word)
+		}
+	}
+	return res, nil
+}

@@ -1,0 +1,21 @@
+package mq
+
+import "testing"
+
+func TestPaths(t *testing.T) {
+	for text, want := range map[string][2]string{
+		"/var/mqm/log/QM1/active":     {"/var/mqm/log/QM1", "active"},
+		"/active":                     {"/", "active"},
+		"active":                      {".", "active"},
+		`C:\MQ\log\QM1\active`:        {`C:\MQ\log\QM1`, "active"},
+		`/var/mqm/log/a\b`:            {"/var/mqm/log", `a\b`},
+		"/var/mqm/log/with blank/QM1": {"/var/mqm/log/with blank", "QM1"},
+	} {
+		if parent, name := SplitPath(text); parent != want[0] || name != want[1] {
+			t.Errorf("%s: %s, %s", text, parent, name)
+		}
+	}
+	if JoinPath("/a/", "b") != "/a/b" || JoinPath(`C:\a`, "b") != `C:\a\b` || CleanPath("/a//b/./") != "/a/b" || CleanPath(`C:\a\`) != `C:\a` || CleanPath("") != "" {
+		t.Error("wrong result from JoinPath or CleanPath")
+	}
+}

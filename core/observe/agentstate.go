@@ -1,0 +1,261 @@
+package observe
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Queries that the agent serves. docs/transcript.md lists their columns. An empty
+// response means no rows.
+const (
+	ManifestsQuestion = /*rename:ManifestsQuestion:ManifestsQuery*/ "manifests" // STORE
+	HoldsQuestion     = /*rename:HoldsQuestion:HoldsQuery*/ "holds"             // HOLD
+	NotesQuestion     = /*rename:NotesQuestion:NotesQuery*/ "notes"             // NOTE
+	SegmentsQuestion  = /*rename:SegmentsQuestion:SegmentsQuery*/ "segments"    // HISTORY
+)
+
+// HoldRow is an active hold.
+type HoldRow struct {
+	id, reason    string
+	Library, Name string // empty for a hold on the whole target
+	until         time.Time
+}
+
+// HistoryRow is one observation that an earlier run recorded.
+type HistoryRow struct {
+	At       time.Time
+	Kind     string // unneeded, restart, media
+	Library  string
+	Name     string
+	position string
+}
+
+// AgentTable queries the agent and checks that the response has the given columns. An
+// empty response yields an empty table. So does an invalid one, which also adds a
+// critical finding.
+func (o *Gathering) HostTable /*rename:HostTable:AgentTable*/ (language mq.Language, text string, columns ...string) *mq.Table {
+	body, ok := o.Require(language, text)
+	if !ok || strings.TrimSpace(string(body)) == "" {
+		return &mq.Table{}
+	}
+	t, err := mq.ReadTable(body)
+	if err == nil {
+		if missing := t.Missing(columns...); len(missing) > 0 {
+			err = &mq.MissingColumnsError{Columns: missing}
+		}
+	}
+	if err != nil {
+		o.AddFinding(finding.FactsUnreadable, "%s: %v", mq.Question{Language: language, QueueManager: o.Target.Name, Text: text}, err)
+		return &mq.Table{}
+	}
+	return t
+}
+
+// ReadAgentState reads manifests, holds and the history of earlier runs.
+func (o *Gathering) ReadAgentState(copies CopyRules) {
+	observed, now := o.Observed, o.Now
+	o.readManifests(copies)
+	o.readHolds()
+	o.readHistory()
+	o.Observed, o.Now = observed, now
+}
+
+// CopyRules validates the segment names in a platform's manifests.
+type CopyRules struct {
+	ValidName func(recovery.SegmentID) bool
+	Noun      string // for error messages, with its article
+}
+
+func (o *Gathering) readManifests(rules CopyRules) {
+	t := o.HostTable(mq.Store, ManifestsQuestion, "STORE", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "VERIFIED")
+	for _, row := range t.Rows() {
+		manager := row.Text("QUEUE_MANAGER")
+		if manager != "" && manager != o.Target.Name {
+			continue
+		}
+		size, err := mq.ReadNumber(row, "BYTES")
+		for _, column := range []string{"OPENED", "CLOSED"} {
+			if _, e := mq.ParseStamp(row.Text(column)); e != nil {
+				err = e
+			}
+		}
+		id := recovery.SegmentID{QueueManager: o.Target.Name, Library: row.Text("LIBRARY"), Name: row.Text("SEGMENT")}
+		switch {
+		case !rules.ValidName(id):
+			err = fmt.Errorf("%q in %q is not the name of %s", id.Name, id.Library, rules.Noun)
+		case manager == "" && t.Has("QUEUE_MANAGER"):
+			err = fmt.Errorf("%s has no queue manager", id)
+		case row.Text("STORE") == "":
+			err = fmt.Errorf("%s has no store", id)
+		}
+		if err != nil {
+			o.AddFinding(finding.FactsUnreadable, "manifest in line %d: %v", row.Line, err)
+			continue
+		}
+		if !isYes(row.Text("VERIFIED")) {
+			o.AddFinding(finding.CopyDamaged, "the copy of %s in store %s is damaged or missing and is ignored", id, row.Text("STORE"))
+		}
+		o.Copies = append(o.Copies, recovery.Copy{
+			Segment:  id,
+			Store:    row.Text("STORE"),
+			Opened:   row.Text("OPENED"),
+			Closed:   row.Text("CLOSED"),
+			From:     row.Text("FIRST"),
+			To:       row.Text("LAST"),
+			Bytes:    int64(min(size, 1<<62)),
+			SHA256:   row.Text("SHA256"),
+			Verified: isYes(row.Text("VERIFIED")),
+
+			Incarnation: row.Text("INCARNATION"), // optional column
+		})
+	}
+}
+
+func (o *Gathering) readHolds() {
+	t := o.HostTable(mq.HoldOn, HoldsQuestion, "ID", "UNTIL", "SEGMENT", "REASON")
+	for _, row := range t.Rows() {
+		h := newHold(row)
+		if text, ok := row.Get("UNTIL"); ok {
+			until, err := ParseMoment(text)
+			if err != nil {
+				o.AddFinding(finding.FactsUnreadable, "hold %s: until: %v", h.id, err) // the hold stays, with no expiry
+			}
+			h.until = until
+		}
+		if h.until.IsZero() || o.Observed.IsZero() || o.Observed.Before(h.until) {
+			o.Holds = append(o.Holds, h)
+		}
+	}
+}
+
+// newHold parses a hold. Its segment is NAME or LIBRARY/NAME in any case, or empty for
+// the whole target.
+func newHold(row mq.Row) HoldRow {
+	library, name := strings.ToUpper(row.Text("LIBRARY")), strings.ToUpper(row.Text("SEGMENT"))
+	if before, after, qualified := strings.Cut(name, "/"); qualified {
+		library, name = before, after
+	}
+	return HoldRow{id: row.Text("ID"), reason: row.Text("REASON"), Library: library, Name: name}
+}
+
+// AddHolds adds a required range for each hold, starting at the oldest segment with the
+// held name or covering the whole log.
+func (o *Gathering) AddHolds() {
+	inv := o.Inventory
+	for _, h := range o.Holds {
+		need := recovery.Need{Kind: recovery.Hold, From: 1, Source: strings.TrimSpace("hold " + h.id + " " + h.reason)}
+		if h.Name != "" {
+			at := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool {
+				return s.ID.Name == h.Name && (h.Library == "" || s.ID.Library == h.Library)
+			})
+			if at < 0 {
+				// Held segments are never deleted, so an unlisted name is a mistake. Hold
+				// everything to be safe.
+				o.AddFinding(finding.OnHold, "hold %s is on %s, which is not listed, so all segments are held", h.id, h.Name)
+			} else {
+				need.From, need.Name = inv.Segments[at].From, h.Name
+			}
+		}
+		inv.Needs = append(inv.Needs, need)
+	}
+}
+
+func (o *Gathering) readHistory() {
+	t := o.HostTable(mq.History, SegmentsQuestion, "AT", "KIND", "SEGMENT")
+	for _, row := range t.Rows() {
+		at, err := ParseMoment(row.Text("AT"))
+		if err != nil {
+			o.AddFinding(finding.FactsUnreadable, "history in line %d: %v", row.Line, err)
+			continue
+		}
+		h := HistoryRow{at, strings.ToLower(row.Text("KIND")), row.Text("LIBRARY"), row.Text("SEGMENT"), row.Text("POSITION")}
+		o.History = append(o.History, h)
+		if (h.Kind == PutBackKind || h.Kind == PutBackSeenKind) && h.At.After(o.lastRevert.At) {
+			o.lastRevert = h
+		}
+		if kind := recovery.ParseNeedKind(h.Kind); kind != recovery.NeedUnknown {
+			o.Seen = append(o.Seen, Sighting{at, kind, h.Name, h.position})
+		}
+	}
+	slices.SortStableFunc(o.Seen, func(a, b Sighting) int { return a.At.Compare(b.At) })
+}
+
+// ParseTime parses an RFC 3339 time.
+func ParseMoment /*rename:ParseMoment:ParseTime*/ (text string) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil {
+		return time.Time{}, fmt.Errorf("%s is not a time with an offset, such as 2026-05-28T02:00:00+02:00", strconv.Quote(text))
+	}
+	return t, nil
+}
+
+func isYes(text string) bool { return strings.EqualFold(text, "YES") || text == "1" }
+
+// PastPoint is a recovery point that an earlier run observed.
+type Sighting /*rename:Sighting:PastPoint*/ struct {
+	At       time.Time
+	Kind     recovery.NeedKind
+	Segment  string
+	Position string
+}
+
+// Kinds of HISTORY rows that report a log reverted to an older state
+// (docs/transcript.md).
+const (
+	PutBackKind     = /*rename:PutBackKind:RevertedKind*/ "put-back"            // detected by an apply, which stopped
+	PutBackSeenKind = /*rename:PutBackSeenKind:RevertSeenKind*/ "put-back-seen" // detected by a dry run; the next apply must still stop
+)
+
+// LastRevert returns the newest history row that reports a reverted log; ok is false if
+// there is none. pending is true if no apply has stopped for it yet.
+func (o *Gathering) LastPutBack /*rename:LastPutBack:LastRevert*/ () (last HistoryRow, pending, ok bool) {
+	return o.lastRevert, o.lastRevert.Kind == PutBackSeenKind, !o.lastRevert.At.IsZero()
+}
+
+// BeforeRevert reports whether at is before the last detected revert. Observations from
+// that time belong to an earlier incarnation of the queue manager.
+func (o *Gathering) BeforePutBack /*rename:BeforePutBack:BeforeRevert*/ (at time.Time) bool {
+	last, _, ok := o.LastPutBack()
+	return ok && at.Before(last.At)
+}
+
+// ReportPendingRevert adds a finding and returns true if a dry run detected a reverted
+// log and no apply has stopped for it yet. This keeps an unattended dry run from clearing
+// the alarm.
+func (o *Gathering) ReportPutBack /*rename:ReportPutBack:ReportPendingRevert*/ () bool {
+	last, pending, _ := o.LastPutBack()
+	if pending {
+		o.AddFinding(finding.MarkWentBack, "a dry run at %s found that a recovery point had moved back, with the log in %s; the next "+
+			"run with --apply stops here once, and later runs continue with the log as it is",
+			last.At.Format(time.RFC3339), last.Name)
+	}
+	return pending
+}
+
+// CopyKey identifies a segment in a store. Names are reused, and after a queue manager is
+// restored to an older state so are attach times. A receiver is therefore identified by
+// both its times, to the second, and both its sequence numbers. An extent is identified
+// by its number and the log's incarnation.
+type CopyKey struct {
+	Segment        recovery.SegmentID
+	Opened, Closed int64  // wall-clock time in Unix seconds, as if it were UTC; 0 if unknown
+	First, Last    uint64 // sequence numbers; 0 if unknown
+	Incarnation    string
+}
+
+// KeyOf returns the key of a copy. Invalid times and numbers count as unknown.
+func KeyOf(c recovery.Copy) CopyKey {
+	return CopyKey{c.Segment, mq.StampOrZero(c.Opened).UnixOrZero(), mq.StampOrZero(c.Closed).UnixOrZero(), sequenceOrZero(c.From), sequenceOrZero(c.To), c.Incarnation}
+}
+
+func sequenceOrZero(text string) uint64 {
+	n, _ := strconv.ParseUint(text, 10, 64) // 0 links to no other receiver
+	return n
+}

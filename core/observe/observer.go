@@ -1,0 +1,146 @@
+package observe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Observer holds the state of one observation of a target. The platform packages embed
+// it.
+type Gathering /*rename:Gathering:Observer*/ struct {
+	Context context.Context
+	Asker/*rename:Asker:Querier*/ mq.Asker
+	Target   mq.Target
+	Zone     *time.Location // nil if unknown
+	Observed time.Time      // when the segments were listed; zero if unknown
+	Now      mq.Stamp       // Observed on the system's wall clock
+
+	Inventory                                 *recovery.Inventory // the inventory being built
+	Copies                                    []recovery.Copy
+	Holds                                     []HoldRow
+	History                                   []HistoryRow
+	lastRevert                                HistoryRow // newest history row that reports a reverted log; At is zero if none
+	Seen/*rename:Seen:PastPoints*/ []Sighting // recovery points that earlier runs observed, oldest first
+	Failures                                  []QueryFailure // optional queries that failed
+}
+
+// NewObserver starts the observation of a target. The caller sets Inventory.
+func NewGathering /*rename:NewGathering:NewObserver*/ (ctx context.Context, querier mq.Asker, target mq.Target) Gathering {
+	return Gathering{Context: ctx, Asker: querier, Target: target}
+}
+
+// AddFinding adds a finding about the target to the inventory.
+func (o *Gathering) AddFinding(code finding.Code, format string, args ...any) {
+	o.Inventory.Open = append(o.Inventory.Open, finding.About(o.Target.Name, code, format, args...))
+}
+
+// Require sends a query that the plan depends on. A failure adds a critical finding.
+func (o *Gathering) Require(language mq.Language, text string) ([]byte, bool) {
+	q := mq.Question{Language: language, QueueManager: o.Target.Name, Text: text}
+	response, err := o.Asker.Ask(o.Context, q)
+	if err != nil {
+		o.AddError(q, err)
+		return nil, false
+	}
+	o.SetObserved(response)
+	return response.Body, true
+}
+
+// SetObserved sets the observation time from a response, if it has a time.
+func (o *Gathering) SetObserved(response mq.Answer) {
+	if response.At.IsZero() {
+		return
+	}
+	o.Observed = response.At
+	if o.Zone != nil {
+		o.Observed = response.At.In(o.Zone)
+	}
+	o.Now = mq.LocalStamp(o.Observed)
+}
+
+// WallTime converts at to the system's wall clock, using its zone or, if that is unknown,
+// its current offset.
+func (o *Gathering) WallTime(at time.Time) mq.Stamp {
+	return mq.LocalStamp(at.In(o.Observed.Location()))
+}
+
+// Try sends an optional query. A failure is recorded but adds no finding.
+func (o *Gathering) Try(language mq.Language, text string) ([]byte, bool) {
+	q := mq.Question{Language: language, QueueManager: o.Target.Name, Text: text}
+	response, err := o.Asker.Ask(o.Context, q)
+	o.RecordUnanswered(q, err)
+	return response.Body, err == nil
+}
+
+// AddError adds the finding for a failed query.
+func (o *Gathering) AddError(q mq.Question, err error) {
+	var missing *mq.MissingColumnsError
+	switch failed := new(mq.Failed); {
+	case errors.As(err, new(*mq.NotAnswered)):
+		o.AddFinding(finding.NotAnswered, "no response to %s", q)
+	case errors.As(err, &missing):
+		o.AddFinding(finding.ServiceMissing, "%s: %v", q, missing)
+	case q.Language == mq.Store && errors.As(err, &failed):
+		o.AddFinding(finding.StoreUnreadable, "%s", cmp.Or(mq.FirstLine(failed.Body), err.Error())) // the store failed, not the system
+	case errors.As(err, &failed) && serviceMissing.Match(failed.Body):
+		o.AddFinding(finding.ServiceMissing, "%s: %s", q, mq.FirstLine(failed.Body))
+	default:
+		o.AddFinding(finding.FactsUnreadable, "%s: %v", q, err)
+	}
+}
+
+// serviceMissing matches the errors for a missing SQL service or column.
+var serviceMissing = regexp.MustCompile(`SQL0204|SQL0206|\b42704\b|\b42703\b`)
+
+// SetZone loads the target's time zone, or adds a finding if it is unknown.
+func (o *Gathering) SetZone() {
+	if o.Target.Zone == "" {
+		return
+	}
+	zone, err := time.LoadLocation(o.Target.Zone)
+	if err != nil {
+		o.AddFinding(finding.FactsUnreadable, "unknown time zone %q", o.Target.Zone)
+		return
+	}
+	o.Zone = zone
+}
+
+// QueryFailure is an optional query that failed.
+type QueryFailure struct {
+	Text   string
+	Reason string // empty if there was no response
+}
+
+// RecordFailure records the failure of an optional query. It does nothing if err is nil.
+func (o *Gathering) RecordUnanswered /*rename:RecordUnanswered:RecordFailure*/ (q mq.Question, err error) {
+	switch {
+	case err == nil:
+	case errors.As(err, new(*mq.NotAnswered)):
+		o.Failures = append(o.Failures, QueryFailure{Text: q.Text})
+	default:
+		o.Failures = append(o.Failures, QueryFailure{q.Text, err.Error()})
+	}
+}
+
+// FailureReasons explains why the given optional queries failed, listing each distinct
+// reason once. It returns "" if none of them failed.
+func (o *Gathering) WhyNot /*rename:WhyNot:FailureReasons*/ (queries ...string) string {
+	var list, reasons []string
+	for _, u := range o.Failures {
+		reason := strings.Replace(u.Reason, u.Text, "", 1)
+		if !slices.Contains(queries, u.Text) || reason != "" && slices.Contains(reasons, reason) {
+			continue
+		}
+		reasons, list = append(reasons, reason), append(list, cmp.Or(u.Reason, "no response to "+u.Text))
+	}
+	return strings.Join(list, "; ")
+}

@@ -1,0 +1,122 @@
+package observe
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// ReadStartTime returns when a running queue manager was started, from STARTDA and
+// STARTTI in DISPLAY QMSTATUS. It returns false if the status is not RUNNING, a value is
+// missing, the time is in the future, or neither the system's zone nor its current offset
+// is known.
+//
+// It errs on the early side, so that callers never assume that something ended before the
+// start when it may have begun after it. Of an ambiguous local time it returns the
+// earlier instant. If only the offset is known it subtracts an hour, since the clocks may
+// have changed.
+func ReadStarted /*rename:ReadStarted:ReadStartTime*/ (ctx context.Context, querier mq.Asker, target mq.Target) (time.Time, bool) {
+	return queryTime(ctx, querier, target, statusQuery(target), parseStartTime)
+}
+
+// ReadCreationTime returns the creation time of a queue manager, taken from its QMID.
+// Time zones are handled as in [ReadStartTime].
+func ReadCreated /*rename:ReadCreated:ReadCreationTime*/ (ctx context.Context, querier mq.Asker, target mq.Target) (time.Time, bool) {
+	q := mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: QMIDQuestion}
+	return queryTime(ctx, querier, target, q, func(body []byte, name string) mq.Stamp { return CreationTime(ParseQMID(body, name)) })
+}
+
+// queryTime sends a query and converts the local time that parse finds in the response.
+func queryTime(ctx context.Context, querier mq.Asker, target mq.Target, q mq.Question, parse func(body []byte, name string) mq.Stamp) (time.Time, bool) {
+	zone, err := time.LoadLocation(target.Zone)
+	if err != nil {
+		return time.Time{}, false
+	}
+	response, err := querier.Ask(ctx, q)
+	if err != nil {
+		return time.Time{}, false
+	}
+	stamp := parse(response.Body, target.Name)
+	if stamp.IsZero() || target.Zone == "" && response.At.IsZero() {
+		return time.Time{}, false
+	}
+	var early time.Duration
+	if target.Zone == "" {
+		zone, early = response.At.Location(), time.Hour
+	}
+	started, _ := stamp.Bounds(zone)
+	started = started.Add(-early)
+	if !response.At.IsZero() && started.After(response.At) {
+		return time.Time{}, false
+	}
+	return started.In(zone), true
+}
+
+// ReadStartID returns the unconverted start time of a running queue manager, or "" if it
+// is unknown. Comparing two results detects a restart.
+func ReadStart /*rename:ReadStart:ReadStartID*/ (ctx context.Context, querier mq.Asker, target mq.Target) string {
+	response, err := querier.Ask(ctx, statusQuery(target))
+	if err != nil {
+		return ""
+	}
+	stamp := parseStartTime(response.Body, target.Name)
+	if stamp.IsZero() {
+		return ""
+	}
+	return stamp.String()
+}
+
+func statusQuery(target mq.Target) mq.Question {
+	return mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY QMSTATUS ALL"}
+}
+
+// parseStartTime returns the start time of a running queue manager, or zero if the
+// response has none or more than one.
+func parseStartTime(body []byte, name string) mq.Stamp {
+	response, err := mqsc.ParseAnswer(body)
+	if err != nil || response.SyntaxError() {
+		return mq.Stamp{}
+	}
+	var found mq.Stamp
+	for _, o := range response.Objects {
+		if qmName, ok := o.Get("QMNAME"); ok && qmName != name {
+			continue
+		}
+		date, clock := Attribute(o, "STARTDA"), Attribute(o, "STARTTI")
+		stamp, err := mq.ParseStamp(date + " " + clock)
+		if err != nil || Attribute(o, "STATUS") != "RUNNING" || date == "" || clock == "" || !found.IsZero() {
+			return mq.Stamp{}
+		}
+		found = stamp
+	}
+	return found
+}
+
+// QMIDQuery displays the QMID, which changes when a queue manager is deleted and created
+// again.
+const QMIDQuestion = /*rename:QMIDQuestion:QMIDQuery*/ "DISPLAY QMGR QMID"
+
+// ParseQMID returns the QMID in a response to [QMIDQuery], or "".
+func ParseQMID(body []byte, queueManager string) string {
+	response, err := mqsc.ParseAnswer(body)
+	if err != nil || len(response.Objects) != 1 {
+		return ""
+	}
+	if name, reported := response.Objects[0].Get("QMNAME"); reported && name != queueManager {
+		return ""
+	}
+	return Attribute(response.Objects[0], "QMID")
+}
+
+// CreationTime returns the local time at the end of a QMID (NAME_2025-04-22_03.01.05), or
+// the zero Timestamp.
+func CreationTime(qmid string) mq.Stamp {
+	parts := strings.Split(qmid, "_")
+	if len(parts) < 3 {
+		return mq.Stamp{}
+	}
+	return mq.StampOrZero(strings.Join(parts[len(parts)-2:], " "))
+}
