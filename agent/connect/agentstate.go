@@ -14,17 +14,21 @@ import (
 
 // WithAgentState returns a dialer whose readers send queries about stores, holds,
 // notes and earlier runs to state, and all other queries to the target.
-func Hosted(dialer Dialer, state mq.Asker) Dialer { return agentStateDialer{dialer, state} }
+func Hosted /*rename:Hosted:WithAgentState*/ (dialer Dialer, state mq.Asker) Dialer {
+	return agentStateDialer{dialer, state}
+}
 
 // MergeAgentState returns a dialer for a target that reports agent state itself,
 // as a transcript may. Its readers add the holds and notes from state to the
 // target's, so that an old transcript cannot hide a new hold. This is safe
 // because holds and notes can only retain more.
-func Beside(dialer Dialer, state mq.Asker) Dialer { return mergingDialer{dialer, state} }
+func Beside /*rename:Beside:MergeAgentState*/ (dialer Dialer, state mq.Asker) Dialer {
+	return mergingDialer{dialer, state}
+}
 
 // HasAgentState reports whether the target's dialer was wrapped by
 // [WithAgentState] or [MergeAgentState].
-func (g Gate) Hosted(target mq.Target) bool {
+func (g Gate) Hosted /*rename:Hosted:HasAgentState*/ (target mq.Target) bool {
 	switch g.dialers[target.Name].(type) {
 	case agentStateDialer, mergingDialer:
 		return true

@@ -12,42 +12,42 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// answering answers every question about holds and notes with the same text.
-type answering struct{ body string }
+// fixedState returns the same response to every query.
+type fixedState struct{ body string }
 
-func (a answering) Ask(context.Context, mq.Question) (mq.Answer, error) {
+func (a fixedState) Ask(context.Context, mq.Question) (mq.Answer, error) {
 	return mq.Answer{Body: []byte(a.body)}, nil
 }
 
-// A transcript that has holds of its own does not pass over what this host holds.
-func TestBeside(t *testing.T) {
+// The holds in a transcript must not hide those in the agent's ledger.
+func TestMergeAgentState(t *testing.T) {
 	const file = ">>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MQSC QSG1: DISPLAY GROUP\ngroup\n"
 	const columns = "ID,UNTIL,SEGMENT,REASON,SINCE,LIBRARY\n"
-	const own, host = "1,,MQP.A1,\"a, b\",,\n", "2,,,case 4711,2026-05-28T00:00:00Z,\n"
+	const transcriptHold, agentHold = "1,,MQP.A1,\"a, b\",,\n", "2,,,case 4711,2026-05-28T00:00:00Z,\n"
 	hold := mq.Question{Language: mq.HoldOn, QueueManager: "QSG1", Text: observe.HoldsQuestion}
-	for name, test := range map[string]struct{ file, host, want string }{
-		"both":                        {file + ">>> HOLD QSG1: holds\n" + columns + own, columns + host, columns + own + host},
-		"the same twice":              {file + ">>> HOLD QSG1: holds\n" + columns + host, columns + host, columns + host},
-		"columns in another order":    {file + ">>> HOLD QSG1: holds\nREASON,ID,SEGMENT,UNTIL\n\"a, b\",1,MQP.A1,\n", columns + host, columns + own + host},
-		"none in the file":            {file, columns + host, columns + host},
-		"nobody holds it":             {file, columns, columns},
-		"what can't be read is wrong": {file + ">>> HOLD QSG1: holds\nREASON\nx\n", columns + host, ""},
+	for name, test := range map[string]struct{ file, state, want string }{
+		"both":                     {file + ">>> HOLD QSG1: holds\n" + columns + transcriptHold, columns + agentHold, columns + transcriptHold + agentHold},
+		"the same twice":           {file + ">>> HOLD QSG1: holds\n" + columns + agentHold, columns + agentHold, columns + agentHold},
+		"columns in another order": {file + ">>> HOLD QSG1: holds\nREASON,ID,SEGMENT,UNTIL\n\"a, b\",1,MQP.A1,\n", columns + agentHold, columns + transcriptHold + agentHold},
+		"none in the file":         {file, columns + agentHold, columns + agentHold},
+		"no holds":                 {file, columns, columns},
+		"unreadable holds":         {file + ">>> HOLD QSG1: holds\nREASON\nx\n", columns + agentHold, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			parsed, err := transcript.Parse("t", strings.NewReader(test.file), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			reader, err := connect.Beside(replay.Dial(parsed), answering{test.host}).Reader(t.Context())
+			reader, err := connect.Beside(replay.Dial(parsed), fixedState{test.state}).Reader(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			answer, err := reader.Ask(t.Context(), hold)
-			if string(answer.Body) != test.want || (err != nil) != (test.want == "") {
-				t.Errorf("%q, %v", answer.Body, err)
+			response, err := reader.Ask(t.Context(), hold)
+			if string(response.Body) != test.want || (err != nil) != (test.want == "") {
+				t.Errorf("%q, %v", response.Body, err)
 			}
-			if answer, err := reader.Ask(t.Context(), mq.Question{Language: mq.MQSC, QueueManager: "QSG1", Text: "DISPLAY GROUP"}); err != nil || string(answer.Body) != "group\n" {
-				t.Errorf("of its own %q, %v", answer.Body, err)
+			if response, err := reader.Ask(t.Context(), mq.Question{Language: mq.MQSC, QueueManager: "QSG1", Text: "DISPLAY GROUP"}); err != nil || string(response.Body) != "group\n" {
+				t.Errorf("query of the target: %q, %v", response.Body, err)
 			}
 		})
 	}

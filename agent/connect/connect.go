@@ -80,17 +80,17 @@ type Removal struct {
 // Content is a segment that is open for reading.
 type Content struct {
 	io.ReadCloser
-	Bytes       int64  // length of the content
-	SaveFile    bool   // the content is an IBM i save file that holds the segment
-	Origin      string // for display: a path, or LIBRARY/NAME of the save file
-	Log         string // a local path on the log's file system; empty if the log is remote
-	Fingerprint string // in the format of the segment's fingerprint; empty if unknown
+	Bytes                              int64  // length of the content
+	SaveFile                           bool   // the content is an IBM i save file that holds the segment
+	Origin                             string // for display: a path, or LIBRARY/NAME of the save file
+	Log/*rename:Log:LocalPath*/ string // a local path on the log's file system; empty if the log is remote
+	Fingerprint                        string // in the format of the segment's fingerprint; empty if unknown
 }
 
 // Store describes a store as far as save and restore commands depend on it.
 type Store struct {
-	Kind string // directory, savf, external or command; empty if none is configured
-	Disk bool   // the store may be on the log's file system
+	Kind                            string // directory, savf, external or command; empty if none is configured
+	Disk/*rename:Disk:OnDisk*/ bool // the store may be on the log's file system
 	// Library is the IBM i library for the save files through which receivers
 	// are copied. Queue managers may share it.
 	Library string
@@ -105,7 +105,7 @@ type Clock interface {
 // WithUser returns a dialer that acts as the given user profile on a simulated
 // IBM i system. Other dialers are returned unchanged: their user is the one who
 // signed on.
-func As(d Dialer, user string) Dialer {
+func As /*rename:As:WithUser*/ (d Dialer, user string) Dialer {
 	if d, ok := d.(interface{ WithUser(string) Dialer }); ok {
 		return d.WithUser(user)
 	}

@@ -34,7 +34,7 @@ var (
 	// ErrExists means that the segment to restore already exists.
 	ErrExists = errors.New("a segment with that name already exists")
 	// ErrNotLocal means that another host may be writing the log.
-	ErrNotHere = errors.New("the queue manager is neither running nor ended on this host")
+	ErrNotHere = /*rename:ErrNotHere:ErrNotLocal*/ errors.New("the queue manager is neither running nor ended on this host")
 )
 
 // Errors of a [Dir].
@@ -52,19 +52,19 @@ var (
 
 // MessageError means that the system rejected a request.
 type MessageError struct {
-	ID   string // message ID, such as CPF7022
-	Text string // may be translated, so do not match on it
-	What string // the command, or the read or write, that was rejected
+	ID                                 string // message ID, such as CPF7022
+	Text                               string // may be translated, so do not match on it
+	What/*rename:What:Request*/ string // the command, or the read or write, that was rejected
 }
 
 func (e *MessageError) Error() string { return fmt.Sprintf("%s: %s: %s", e.What, e.ID, e.Text) }
 
 // TimeoutError means that a command did not complete in time.
-type Timeout struct {
-	Command plugins.Command
-	After   time.Duration
-	Ended   bool  // its job was ended, so the command cannot complete later
-	Err     error // the cause, such as an unanswered CPA7025
+type Timeout /*rename:Timeout:TimeoutError*/ struct {
+	Command                             plugins.Command
+	After                               time.Duration
+	Ended/*rename:Ended:JobEnded*/ bool // its job was ended, so the command cannot complete later
+	Err                                 error // the cause, such as an unanswered CPA7025
 }
 
 func (e *Timeout) Error() string {

@@ -45,14 +45,16 @@ type Gate struct {
 }
 
 // NewGate returns a gate for the given dialers, which are keyed by target name.
-func New(mode Mode, dialers map[string]Dialer) Gate { return Gate{mode, dialers} }
+func New /*rename:New:NewGate*/ (mode Mode, dialers map[string]Dialer) Gate {
+	return Gate{mode, dialers}
+}
 
 // Mode returns the mode of the run.
 func (g Gate) Mode() Mode { return g.mode }
 
 // LocalLogPath maps the log path that a target reports to a path on this machine.
 // It returns "" if the log is not local, as with a container or a transcript.
-func (g Gate) LogHere(target mq.Target, path string) string {
+func (g Gate) LogHere /*rename:LogHere:LocalLogPath*/ (target mq.Target, path string) string {
 	dialer := g.dialers[target.Name]
 	if d, ok := dialer.(agentStateDialer); ok {
 		dialer = d.Dialer

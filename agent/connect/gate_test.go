@@ -9,21 +9,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// able is a connection that could change things: only the gate stops it.
-type able struct{ opened *int }
+// writableDialer counts the writers it opens.
+type writableDialer struct{ opened *int }
 
-func (a able) Reader(context.Context) (Reader, error) { return nil, nil }
-func (a able) Writer(context.Context) (Writer, error) { *a.opened++; return writer{}, nil }
+func (a writableDialer) Reader(context.Context) (Reader, error) { return nil, nil }
+func (a writableDialer) Writer(context.Context) (Writer, error) {
+	*a.opened++
+	return stubWriter{}, nil
+}
 
-type writer struct{ Writer }
+type stubWriter struct{ Writer }
 
-// Dry run means that nothing can change: no writer can be had in a plan, nor
-// before the mode is known, of any connection.
-func TestNoWriterInADryRun(t *testing.T) {
+func TestNoWriterInDryRun(t *testing.T) {
 	target := mq.Target{Name: "QM1", Platform: mq.IBMi}
 	opened := 0
-	dial := map[string]Dialer{"QM1": able{&opened}}
-	for name, gate := range map[string]Gate{"zero": {}, "no mode": New(NoMode, dial), "plan": New(Plan, dial), "a mode of tomorrow": New(9, dial)} {
+	dial := map[string]Dialer{"QM1": writableDialer{&opened}}
+	for name, gate := range map[string]Gate{"zero": {}, "no mode": New(NoMode, dial), "plan": New(Plan, dial), "unknown mode": New(9, dial)} {
 		w, err := gate.Writer(t.Context(), target, anyScope{})
 		if w != nil || !errors.Is(err, ErrDryRun) {
 			t.Errorf("%s: writer %v, error %v; want none and ErrDryRun", name, w, err)
@@ -37,8 +38,7 @@ func TestNoWriterInADryRun(t *testing.T) {
 	}
 }
 
-// A member of a group is changed through the group's writer.
-func TestMembersAreTheTargets(t *testing.T) {
+func TestGroupWriterOwnsMembers(t *testing.T) {
 	g := &scopedWriter{target: mq.Target{Name: "QSG1", Group: true, Members: []string{"QM01", "QM02"}}}
 	for name, want := range map[string]bool{"QSG1": true, "QM02": true, "QM03": false, "qm01": false, "": false} {
 		if g.owns(name) != want {

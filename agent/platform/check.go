@@ -11,10 +11,10 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// Use is what something is needed for.
+// Use is an operation for which a target is checked.
 type Use string
 
-// The uses.
+// The operations.
 const (
 	ForPlan    Use = "plan"
 	ForDelete  Use = "delete"
@@ -27,22 +27,22 @@ const (
 // SegmentUses returns the uses of platforms with stores, in the order reported.
 func SegmentUses() []Use { return []Use{ForPlan, ForDelete, ForSave, ForImages, ForRestore} }
 
-// Verdict says whether something that is needed is there.
+// Verdict is the result of one check.
 type Verdict string
 
 // The verdicts.
 const (
 	Yes     Verdict = "yes"
 	No      Verdict = "no"
-	Unknown Verdict = "unknown" // nobody could tell
+	Unknown Verdict = "unknown" // could not be determined
 )
 
-// Needs says for what a target is checked.
+// Needs selects the checks to run.
 type Needs struct {
-	Uses   []Use           // empty: all
-	Stores []connect.Store // that segments are saved to and restored from
-	// User is the profile that the grants are for; empty: the system is asked
-	// who asks.
+	Uses   []Use           // empty means all
+	Stores []connect.Store // the stores that the target's tasks use
+	// User is the user to name in grants. If it is empty, the connection's user is looked
+	// up.
 	User string
 }
 
@@ -54,44 +54,42 @@ func (n Needs) Filter(uses ...Use) []Use {
 	return slices.DeleteFunc(slices.Clone(uses), func(u Use) bool { return !n.Includes(u) })
 }
 
-// Checked is one fact or authority that was tested without changing anything.
-type Checked struct {
-	What string `json:"what"`
-	For  []Use  `json:"for"`
-	// Wanted: without it mqhk works, and says in each plan what it could not
-	// check.
-	Wanted    bool     `json:"wanted,omitempty"`
-	Verdict   Verdict  `json:"verdict"`
-	Detail    string   `json:"detail,omitempty"` // what was answered
-	Log       string   `json:"log,omitempty"`    // the directory of the extents, in the row that found it
-	Questions []string `json:"questions"`        // the displays that tested it
-	// Grant is what somebody with the authority for it submits so that the
-	// verdict becomes yes. It names all that mqhk needs of the object, not only
-	// what is missing: on IBM i a user who is granted one thing in person has no
-	// more of what everybody may.
+// CheckResult is the result of testing one query or authority.
+type Checked /*rename:Checked:CheckResult*/ struct {
+	What/*rename:What:Description*/ string `json:"what"`
+	For/*rename:For:Uses*/ []Use           `json:"for"`
+	// Optional is set if mqhk can work without it. Each plan then reports the missing
+	// data.
+	Wanted/*rename:Wanted:Optional*/ bool                  `json:"wanted,omitempty"`
+	Verdict                                        Verdict                        `json:"verdict"`
+	Detail                                         string                         `json:"detail,omitempty"` // the response, or the reason for the verdict
+	Log/*rename:Log:LogDir*/ string                        `json:"log,omitempty"` // the log directory, in the result that found it
+	Questions/*rename:Questions:Queries*/ []string         `json:"questions"`     // the queries that were sent
+	// Grant lists the commands with which an administrator can fix the problem. They
+	// grant everything that mqhk needs on the object, not only what is missing, because
+	// on IBM i a private authority replaces the public one.
 	Grant []string `json:"grant,omitempty"`
 }
 
 // Check tests, with read-only queries, what a target needs for some uses. It fails
 // only if ctx ends.
-func Check(ctx context.Context, driver Driver, target mq.Target, asker mq.Asker, needs Needs) ([]Checked, error) {
-	all := driver.Preflight(ctx, asker, target, needs)
+func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Asker, needs Needs) ([]Checked, error) {
+	results := driver.Preflight(ctx, querier, target, needs)
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("checking %s: %w", target, err)
 	}
-	for i := range all {
-		all[i].showable()
+	for i := range results {
+		results[i].dropUnprintableGrant()
 	}
-	return all, nil
+	return results, nil
 }
 
-// unshowable is why a grant is not printed.
-const unshowable = "what would grant it holds a name that can't be shown, so it is not printed"
+const unprintableGrant = "the command that grants it is not printed because a name contains unprintable characters"
 
-// showable takes back what a person would be told to submit without seeing all
-// of it: names come from answers, and what holds a control character is no name.
-// Half of what is needed would help nobody.
-func (row *Checked) showable() {
+// dropUnprintableGrant removes the grant if it contains unprintable characters. Names
+// come from responses, and could hide part of a command that an administrator is told to
+// run. All commands are removed, since half a grant is useless.
+func (row *Checked) dropUnprintableGrant() {
 	if !slices.ContainsFunc(row.Grant, func(text string) bool { return text == "" || !shell.Printable(text) }) {
 		return
 	}
@@ -99,7 +97,7 @@ func (row *Checked) showable() {
 	if row.Detail != "" {
 		row.Detail += "; "
 	}
-	row.Detail += unshowable
+	row.Detail += unprintableGrant
 }
 
 // FailureText describes a failed query in one line.

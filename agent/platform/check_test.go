@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// All that is needed is granted, or nothing.
-func TestShowable(t *testing.T) {
+func TestDropUnprintableGrant(t *testing.T) {
 	for _, test := range []struct{ grant, want []string }{
 		{nil, nil},
 		{[]string{"chmod g+w /log"}, []string{"chmod g+w /log"}},
@@ -16,7 +15,7 @@ func TestShowable(t *testing.T) {
 		{[]string{"chmod g+w '/log\u202e'"}, nil},
 	} {
 		row := Checked{Verdict: No, Detail: "why", Grant: test.grant}
-		row.showable()
+		row.dropUnprintableGrant()
 		if !slices.Equal(row.Grant, test.want) || row.Verdict != No || !strings.HasPrefix(row.Detail, "why") {
 			t.Errorf("%q: %+v", test.grant, row)
 		}

@@ -5,7 +5,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Snapshot is the host's own observation of a target's log.
+// Snapshot is the agent's own observation of a target's log.
 type Snapshot struct {
 	Inventories []recovery.Inventory // one per queue manager
 	Segments    map[recovery.SegmentID]SegmentInfo
@@ -38,12 +38,12 @@ type File struct {
 
 // Retention is what one task requires to be kept.
 type Retention struct {
-	Promise     recovery.Promise
+	Promise/*rename:Promise:Rule*/ recovery.Promise
 	Generations int  // page set backups that the site keeps; 0: all
 	Migrate     bool // decide on migration instead of deletion
 }
 
-// Decide gives each segment a verdict under one task's retention.
+// Decide returns a verdict for each segment under one task's retention.
 func (s Snapshot) Decide(r Retention) recovery.Decision {
 	if s.Decider != nil {
 		return s.Decider(r)

@@ -1,25 +1,25 @@
-// Package procgroup runs commands in process groups of their own, so that a command
-// and all that it has started end as one.
+// Package procgroup runs each command in its own process group, so that it can be stopped
+// together with its descendants.
 package procgroup
 
 import "os/exec"
 
-// Own puts a command that is not started yet, and all that it will start, into a
-// group of its own. When its context ends, the whole group is killed at once.
-func Own(cmd *exec.Cmd) {
+// KillOnCancel configures cmd, before it is started, to run in a new process group that
+// is killed when its context ends.
+func Own /*rename:Own:KillOnCancel*/ (cmd *exec.Cmd) {
 	used.Store(true)
-	own(cmd, killing)
+	configure(cmd, killSignal)
 }
 
-// Asked is like [Own], but has the group asked to end when the context of the
-// command does. [Kill] ends what does not heed that.
-func Asked(cmd *exec.Cmd) {
+// TerminateOnCancel is like [KillOnCancel], but sends SIGTERM. Use [Kill] for processes
+// that ignore it.
+func TerminateOnCancel(cmd *exec.Cmd) {
 	used.Store(true)
-	own(cmd, asking)
+	configure(cmd, termSignal)
 }
 
-// Kill kills what is left of a command's group. As long as anything is, its
-// number is nobody else's.
+// Kill kills the remaining processes of a command's group. The group's ID cannot be
+// reused while any of them exists.
 func Kill(cmd *exec.Cmd) {
 	if cmd.Process != nil {
 		kill(cmd)

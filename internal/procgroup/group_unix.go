@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	killing = syscall.SIGKILL
-	asking  = syscall.SIGTERM
+	killSignal = syscall.SIGKILL
+	termSignal = syscall.SIGTERM
 )
 
-func own(cmd *exec.Cmd, ends syscall.Signal) {
+func configure(cmd *exec.Cmd, signal syscall.Signal) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error {
-		err := syscall.Kill(-cmd.Process.Pid, ends)
+		err := syscall.Kill(-cmd.Process.Pid, signal)
 		if errors.Is(err, syscall.ESRCH) {
 			return os.ErrProcessDone
 		}
@@ -26,5 +26,5 @@ func own(cmd *exec.Cmd, ends syscall.Signal) {
 }
 
 func kill(cmd *exec.Cmd) {
-	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // gone already: as it should be
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the group may have exited already
 }

@@ -5,15 +5,15 @@ import (
 	"syscall"
 )
 
-// There are no groups here that end as one, nor is there a way to ask: the
-// context kills the command itself.
+// Windows has no signals for process groups, so the context kills only the command
+// itself.
 const (
-	killing = iota
-	asking
+	killSignal = iota
+	termSignal
 )
 
-// own keeps Ctrl-C of our console from the command.
-func own(cmd *exec.Cmd, _ int) {
+// configure shields the command from Ctrl-C in the agent's console.
+func configure(cmd *exec.Cmd, _ int) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }
 

@@ -4,6 +4,6 @@ import "sync/atomic"
 
 var used atomic.Bool
 
-// Used tells whether any command of this process was made ready yet. Before
-// that, no process that was left behind can be a command's.
+// Used reports whether this process has configured any command. Until then, no orphaned
+// process can belong to a command.
 func Used() bool { return used.Load() }

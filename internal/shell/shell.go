@@ -1,9 +1,8 @@
-// Package shell writes what a person is told to run: one line for a POSIX shell
-// that it reads back as the words that were meant, and that shows all that is in
-// it. A name on a system may hold anything: a line end would begin a second
-// command, an escape would hide what stands before it, and what has no shape
-// would be copied from a screen as something else. Of such a word nothing is
-// written.
+// Package shell quotes commands that an administrator is told to run.
+//
+// Names read from a system can contain any character. A newline would start a second
+// command, an escape sequence could hide text, and an invisible character would be lost
+// when the command is copied. Words that contain such characters are rejected.
 package shell
 
 import (
@@ -13,39 +12,37 @@ import (
 	"unicode/utf8"
 )
 
-// plain is a word that means itself to a shell.
-var plain = regexp.MustCompile(`^[A-Za-z0-9_./:=,@%+-]+$`)
+// safeWord matches words that need no quoting.
+var safeWord = regexp.MustCompile(`^[A-Za-z0-9_./:=,@%+-]+$`)
 
-// acting are the characters that mean something between double quotes, and to
-// the history of an interactive shell.
-const acting = "\"$`\\!"
+// specialInDoubleQuotes are interpreted inside double quotes, by the shell or by its
+// history expansion.
+const specialInDoubleQuotes = "\"$`\\!"
 
-// Printable tells whether a text shows all that is in it: no control character,
-// no line end, nothing that turns the direction of writing, no byte that is no
-// UTF-8. The mark of what could not be decoded is none either: it hides what was
-// there.
+// Printable reports whether text is valid UTF-8 without control, invisible or
+// bidirectional formatting characters. U+FFFD is rejected too, because it hides the
+// original bytes.
 func Printable(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool {
 		return r == unicode.ReplacementChar || !unicode.IsPrint(r)
 	})
 }
 
-// Word writes a word, quoted where a shell would not take it as it is; false and
-// nothing when it is not [Printable].
+// Word quotes a word for a POSIX shell if necessary. It returns "" and false if the word
+// is not [Printable].
 func Word(word string) (string, bool) {
 	switch {
 	case !Printable(word):
 		return "", false
-	case plain.MatchString(word):
+	case safeWord.MatchString(word):
 		return word, true
-	case strings.Contains(word, "'") && !strings.ContainsAny(word, acting):
+	case strings.Contains(word, "'") && !strings.ContainsAny(word, specialInDoubleQuotes):
 		return `"` + word + `"`, true
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'", true
 }
 
-// Line writes a command line; false and nothing when one of its words can't be
-// written.
+// Line quotes and joins words. It returns "" and false if any is not [Printable].
 func Line(words ...string) (string, bool) {
 	line := make([]string, len(words))
 	for i, word := range words {

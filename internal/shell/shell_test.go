@@ -33,12 +33,12 @@ func TestWord(t *testing.T) {
 		{"a\tb", "", false},
 		{"\x1b[2K", "", false},
 		{"a\x7fb", "", false},
-		{"a\u0085b", "", false}, // a line end of EBCDIC systems
+		{"a\u0085b", "", false}, // next line, from EBCDIC
 		{"a\u2028b", "", false}, // line separator
-		{"a\u202eb", "", false}, // what follows shows backwards
-		{"a\u200bb", "", false}, // no width
-		{"a\ufffdb", "", false}, // something that could not be decoded
-		{"a\xffb", "", false},   // no UTF-8
+		{"a\u202eb", "", false}, // right-to-left override
+		{"a\u200bb", "", false}, // zero-width space
+		{"a\ufffdb", "", false}, // replacement character
+		{"a\xffb", "", false},   // invalid UTF-8
 	} {
 		if got, ok := Word(test.word); got != test.want || ok != test.ok {
 			t.Errorf("%q: %s, %t", test.word, got, ok)
@@ -55,16 +55,15 @@ func TestLine(t *testing.T) {
 	}
 }
 
-// A shell reads a line back as its words.
-func TestLineIsReadBack(t *testing.T) {
+func TestLineRoundTrip(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
-		t.Skip("there is no sh here")
+		t.Skip("sh is not installed")
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		words := rapid.SliceOfN(rapid.StringMatching(`[ -~äöü€]{0,20}`), 1, 20).Draw(t, "words")
 		line, ok := Line(words...)
 		if !ok {
-			t.Fatalf("%q can't be written", words)
+			t.Fatalf("%q was rejected", words)
 		}
 		got, err := exec.CommandContext(t.Context(), "sh", "-c", `printf '%s\n' `+line).Output()
 		if want := strings.Join(words, "\n") + "\n"; err != nil || string(got) != want {
@@ -73,15 +72,15 @@ func TestLineIsReadBack(t *testing.T) {
 	})
 }
 
-// FuzzLine: whatever the words hold, the line is one line that shows all of it.
+// The result is either rejected or a single printable line.
 func FuzzLine(f *testing.F) {
 	for _, seed := range []string{"", "a b", "it's", "r\x00\x7ft", "a\nb", "\u202e", "\xff", "-", "$(x)", "a=b"} {
 		f.Add(seed, "mqm")
 	}
-	f.Fuzz(func(t *testing.T, one, other string) {
-		line, ok := Line(one, other)
-		if ok != (Printable(one) && Printable(other)) || ok == (line == "") {
-			t.Fatalf("%q %q: %q, %t", one, other, line, ok)
+	f.Fuzz(func(t *testing.T, first, second string) {
+		line, ok := Line(first, second)
+		if ok != (Printable(first) && Printable(second)) || ok == (line == "") {
+			t.Fatalf("%q %q: %q, %t", first, second, line, ok)
 		}
 		if strings.ContainsFunc(line, unicode.IsControl) || !Printable(line) {
 			t.Fatalf("%q", line)

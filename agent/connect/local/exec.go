@@ -77,7 +77,7 @@ func (t *Transport) command(ctx context.Context, argv []string) (*exec.Cmd, erro
 	cmd := exec.CommandContext(ctx, path, argv[1:]...) //nolint:gosec // allow-listed commands, run without a shell
 	cmd.Env = t.environment()
 	cmd.WaitDelay = killDelay
-	procgroup.Asked(cmd)
+	procgroup.TerminateOnCancel(cmd)
 	return cmd, nil
 }
 

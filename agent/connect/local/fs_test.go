@@ -17,31 +17,31 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// station is the log directory of a fake queue manager, and a way to access it.
-type station struct {
+// fixture is the log directory of a fake queue manager, and a file system to access it.
+type fixture struct {
 	t     *testing.T
 	files connect.FileSystem
 	log   string
 }
 
-func case18() fakemq.Manager {
+func defaultManager() fakemq.Manager {
 	return fakemq.Manager{Name: "QM.1", First: 100, Current: 130, Restart: 112, Media: 120}
 }
 
-func newStation(t *testing.T, m fakemq.Manager, prefix ...string) *station {
+func newFixture(t *testing.T, m fakemq.Manager, prefix ...string) *fixture {
 	t.Helper()
 	host, err := fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
 	must(t, err)
 	m, err = host.Create(m)
 	must(t, err)
-	return &station{t, New(Settings{Prefix: prefix}).files(), m.Active()}
+	return &fixture{t, New(Settings{Prefix: prefix}).files(), m.Active()}
 }
 
-// both runs test with direct file access, and again through shell commands.
-func both(t *testing.T, m fakemq.Manager, test func(*testing.T, *station)) {
+// forEachFS runs test with direct file access, and again through shell commands.
+func forEachFS(t *testing.T, m fakemq.Manager, test func(*testing.T, *fixture)) {
 	t.Helper()
-	t.Run("direct", func(t *testing.T) { test(t, newStation(t, m)) })
-	t.Run("prefix", func(t *testing.T) { test(t, newStation(t, m, "env")) })
+	t.Run("direct", func(t *testing.T) { test(t, newFixture(t, m)) })
+	t.Run("prefix", func(t *testing.T) { test(t, newFixture(t, m, "env")) })
 }
 
 func must(t *testing.T, err error) {
@@ -51,9 +51,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func (s *station) path(number int) string { return filepath.Join(s.log, mq.ExtentName(number)) }
+func (s *fixture) path(number int) string { return filepath.Join(s.log, mq.ExtentName(number)) }
 
-func (s *station) folder() connect.Dir {
+func (s *fixture) openDir() connect.Dir {
 	s.t.Helper()
 	dir, err := s.files.OpenDir(s.t.Context(), s.log)
 	must(s.t, err)
@@ -61,37 +61,36 @@ func (s *station) folder() connect.Dir {
 	return dir
 }
 
-func (s *station) names() []string {
+func (s *fixture) names() []string {
 	s.t.Helper()
 	names, err := fakemq.Manager{Log: filepath.Dir(s.log)}.Extents()
 	must(s.t, err)
 	return names
 }
 
-func contains(err error, parts ...string) bool {
+func errorContains(err error, parts ...string) bool {
 	return err != nil && !slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(err.Error(), p) })
 }
 
-// A copy that is not like its neighbours, or is damaged, leaves nothing.
-func TestRestoreLeavesNothing(t *testing.T) {
-	both(t, case18(), func(t *testing.T, s *station) {
+func TestFailedRestoreLeavesNoFile(t *testing.T) {
+	forEachFS(t, defaultManager(), func(t *testing.T, s *fixture) {
 		must(t, os.Remove(s.path(105)))
 		before := s.names()
 		damaged := errors.New("the copy is damaged")
-		whole := bytes.Repeat([]byte("x"), 65536)
-		log := s.folder()
-		for what, test := range map[string]struct {
+		content := bytes.Repeat([]byte("x"), 65536)
+		dir := s.openDir()
+		for name, test := range map[string]struct {
 			bytes   int64
 			content io.Reader
 			want    string
 		}{
-			"short":              {65536, strings.NewReader("x"), "65536 bytes"},
-			"long":               {65536, bytes.NewReader(append(whole, 'x')), "65536 bytes"},
-			"of another size":    {65535, bytes.NewReader(whole[1:]), "neighbour"},
-			"damaged at its end": {65536, io.MultiReader(bytes.NewReader(whole), iotest.ErrReader(damaged)), damaged.Error()},
+			"short":                 {65536, strings.NewReader("x"), "65536 bytes"},
+			"long":                  {65536, bytes.NewReader(append(content, 'x')), "65536 bytes"},
+			"wrong size":            {65535, bytes.NewReader(content[1:]), "extent size"},
+			"read error at the end": {65536, io.MultiReader(bytes.NewReader(content), iotest.ErrReader(damaged)), damaged.Error()},
 		} {
-			if err := log.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", test.bytes, test.content); !contains(err, test.want) {
-				t.Errorf("%s: %v", what, err)
+			if err := dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", test.bytes, test.content); !errorContains(err, test.want) {
+				t.Errorf("%s: %v", name, err)
 			}
 		}
 		if after := s.names(); !slices.Equal(before, after) {
@@ -100,8 +99,7 @@ func TestRestoreLeavesNothing(t *testing.T) {
 	})
 }
 
-// A file that changes while it is read is no copy.
-func TestSaveNoticesChanges(t *testing.T) {
+func TestOpenDetectsChanges(t *testing.T) {
 	changes := map[string]func(string) error{
 		"written": func(path string) error { return os.WriteFile(path, bytes.Repeat([]byte("y"), 1<<20), 0o600) },
 		"longer":  func(path string) error { return os.Truncate(path, 2<<20) },
@@ -114,10 +112,10 @@ func TestSaveNoticesChanges(t *testing.T) {
 	}
 	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
-			manager := case18()
+			manager := defaultManager()
 			manager.Bytes = 1 << 20
-			both(t, manager, func(t *testing.T, s *station) {
-				content, err := s.folder().Open(t.Context(), "S0000100.LOG")
+			forEachFS(t, manager, func(t *testing.T, s *fixture) {
+				content, err := s.openDir().Open(t.Context(), "S0000100.LOG")
 				must(t, err)
 				_, err = io.ReadFull(content, make([]byte, 1000))
 				must(t, err)

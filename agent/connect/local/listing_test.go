@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// Both ways show the same lines, whatever the names are.
-func TestListing(t *testing.T) {
-	both(t, case18(), func(t *testing.T, s *station) {
+// Both file systems produce the same lines, even for unusual names.
+func TestList(t *testing.T) {
+	forEachFS(t, defaultManager(), func(t *testing.T, s *fixture) {
 		modified := time.Date(2026, 5, 27, 12, 0, 0, 123456789, time.UTC)
 		must(t, os.Chtimes(s.path(100), time.Time{}, modified))
 		must(t, os.Chmod(s.path(100), 0o660))
@@ -25,7 +25,7 @@ func TestListing(t *testing.T) {
 		must(t, err)
 		info, err := os.Stat(s.path(100))
 		must(t, err)
-		owner := owners{}.of(info)
+		owner := ownerCache{}.lookup(info)
 		lines := strings.Split(strings.TrimSuffix(string(body), "\n"), "\n")
 		if want := "S0000100.LOG 65536 2026-05-27T12:00:00.123456789Z " + owner + " -rw-rw----"; !slices.Contains(lines, want) {
 			t.Errorf("no line %q in\n%s", want, body)
@@ -45,14 +45,14 @@ func TestListing(t *testing.T) {
 	})
 }
 
-func TestModeText(t *testing.T) {
+func TestFormatMode(t *testing.T) {
 	for want, mode := range map[string]fs.FileMode{
 		"-rw-rw----": 0o660, "drwxrws---": fs.ModeDir | fs.ModeSetgid | 0o770, "drwxrwsr-x": fs.ModeDir | fs.ModeSetgid | 0o775,
 		"drwxrwxrwt": fs.ModeDir | fs.ModeSticky | 0o777, "-rwSr-Sr-T": fs.ModeSetuid | fs.ModeSetgid | fs.ModeSticky | 0o644,
 		"lrwxrwxrwx": fs.ModeSymlink | 0o777, "prw-------": fs.ModeNamedPipe | 0o600, "crw-rw-rw-": fs.ModeDevice | fs.ModeCharDevice | 0o666,
 		"brw-rw----": fs.ModeDevice | 0o660, "srwx------": fs.ModeSocket | 0o700,
 	} {
-		if got := modeText(mode); got != want {
+		if got := formatMode(mode); got != want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A command gets no variable that leads it elsewhere, and speaks English.
+// Commands run in the C locale, without variables that could redirect them.
 func TestEnvironment(t *testing.T) {
 	for _, name := range []string{"MQSERVER", "MQCHLLIB", "MQ_CONNECT_TYPE", "SECRET"} {
 		t.Setenv(name, "x")
@@ -17,20 +17,20 @@ func TestEnvironment(t *testing.T) {
 	env := strings.Join(New(Settings{}).environment(), "\n")
 	for _, name := range []string{"MQSERVER", "MQCHLLIB", "MQ_CONNECT_TYPE", "SECRET", "de_DE"} {
 		if strings.Contains(env, name) {
-			t.Errorf("it has %s", name)
+			t.Errorf("environment contains %s", name)
 		}
 	}
 	for _, want := range []string{"LC_ALL=C", "MQ_INSTALLATION_PATH=/opt/mqm2", "PATH="} {
 		if !strings.Contains(env, want) {
-			t.Errorf("it lacks %s: %s", want, env)
+			t.Errorf("environment lacks %s: %s", want, env)
 		}
 	}
 }
 
 func TestContainerCommandLine(t *testing.T) {
-	m := New(Settings{Prefix: []string{"docker", "exec", "-i", "mq"}, Timeout: 10 * time.Second, Bin: "/opt/mqm/bin"})
+	transport := New(Settings{Prefix: []string{"docker", "exec", "-i", "mq"}, Timeout: 10 * time.Second, Bin: "/opt/mqm/bin"})
 	want := "docker exec -i mq timeout -k 2 9.000 env LC_ALL=C LANG=C LANGUAGE=C /opt/mqm/bin/dspmq"
-	if got := strings.Join(m.commandLine(context.Background(), []string{"dspmq"}), " "); got != want {
+	if got := strings.Join(transport.commandLine(context.Background(), []string{"dspmq"}), " "); got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

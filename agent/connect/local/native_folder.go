@@ -14,14 +14,14 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 )
 
-// held is a folder of this machine, held open: whatever is renamed above it, no
-// other is touched.
-type held struct {
+// logDir implements [connect.Dir]. It holds the directory open, so renaming a parent
+// cannot redirect its operations.
+type logDir struct {
 	root *os.Root
 	path string
 }
 
-// open opens a folder. The path may be relative, and lead through links.
+// OpenDir opens a directory. The path may be relative and may contain symbolic links.
 func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
 	absolute, err := filepath.Abs(path)
 	if err != nil {
@@ -31,68 +31,67 @@ func (FS) OpenDir(_ context.Context, path string) (connect.Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &held{root, absolute}, nil
+	return &logDir{root, absolute}, nil
 }
 
-// Close closes the folder.
-func (h *held) Close() error { return h.root.Close() }
+func (d *logDir) Close() error { return d.root.Close() }
 
-func (h *held) Names(context.Context) ([]string, error) { return namesIn(h.root) }
+func (d *logDir) Names(context.Context) ([]string, error) { return readDirNames(d.root) }
 
-// proven looks for the control file in the folder and beside it, as the folder
-// is reached now: beside a link it would be another.
-func (h *held) Verify(_ context.Context, marker string) error {
-	here, err := h.root.Stat(".")
+// Verify looks for marker in the directory and in two parents, which differ if the path
+// is a symbolic link.
+func (d *logDir) Verify(_ context.Context, marker string) error {
+	opened, err := d.root.Stat(".")
 	if err != nil {
 		return err
 	}
-	there, err := os.Stat(h.path)
-	if err != nil || !os.SameFile(here, there) {
-		return fmt.Errorf("%w: %s leads elsewhere now", connect.ErrNotLogDir, h.path)
+	current, err := os.Stat(d.path)
+	if err != nil || !os.SameFile(opened, current) {
+		return fmt.Errorf("%w: %s now leads to a different directory", connect.ErrNotLogDir, d.path)
 	}
-	if info, err := h.root.Lstat(marker); err == nil && info.Mode().IsRegular() {
+	if info, err := d.root.Lstat(marker); err == nil && info.Mode().IsRegular() {
 		return nil
 	}
-	resolved, err := filepath.EvalSymlinks(h.path)
+	resolved, err := filepath.EvalSymlinks(d.path)
 	if err != nil {
 		return err
 	}
-	for _, parent := range []string{filepath.Dir(h.path), filepath.Dir(resolved)} {
+	for _, parent := range []string{filepath.Dir(d.path), filepath.Dir(resolved)} {
 		if info, err := os.Lstat(filepath.Join(parent, marker)); err == nil && info.Mode().IsRegular() {
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: there is no %s beside or in %s", connect.ErrNotLogDir, marker, h.path)
+	return fmt.Errorf("%w: there is no %s in %s or its parent", connect.ErrNotLogDir, marker, d.path)
 }
 
-// remove costs one look and one unlink, whatever the folder holds.
-func (h *held) Remove(_ context.Context, name, fingerprint string) error {
-	info, err := h.root.Lstat(name)
+// Remove costs one lstat and one unlink, regardless of the directory's size.
+func (d *logDir) Remove(_ context.Context, name, fingerprint string) error {
+	info, err := d.root.Lstat(name)
 	if err != nil {
 		return err
 	}
 	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%w: %s is no regular file but %s", connect.ErrFileChanged, name, modeText(info.Mode()))
+		return fmt.Errorf("%w: %s is not a regular file (mode %s)", connect.ErrFileChanged, name, formatMode(info.Mode()))
 	}
-	names, err := namesOf(info)
+	links, err := linkCount(info)
 	switch {
 	case err != nil:
 		return err
-	case names != 1:
-		return fmt.Errorf("%w: %s has %d names (hard links)", connect.ErrFileChanged, name, names)
+	case links != 1:
+		return fmt.Errorf("%w: %s has %d hard links", connect.ErrFileChanged, name, links)
 	case fingerprint != fingerprintOf(info):
-		return fmt.Errorf("%w: %s is %s, and %s was judged", connect.ErrFileChanged, name, fingerprintOf(info), fingerprint)
+		return fmt.Errorf("%w: %s is %s, expected %s", connect.ErrFileChanged, name, fingerprintOf(info), fingerprint)
 	}
-	return h.root.Remove(name)
+	return d.root.Remove(name)
 }
 
-// force syncs the folder, where the system can: AIX documents EBADF for what is
-// not open for writing, which a folder never is.
-func (h *held) Sync(context.Context) (err error) {
+// Sync syncs the directory where the system allows it. AIX returns EBADF for a descriptor
+// that is not open for writing, which a directory never is.
+func (d *logDir) Sync(context.Context) (err error) {
 	if runtime.GOOS == "windows" {
-		return nil // NTFS logs its names itself
+		return nil // NTFS journals directory changes
 	}
-	dir, err := h.root.Open(".")
+	dir, err := d.root.Open(".")
 	if err != nil {
 		return err
 	}
@@ -104,16 +103,16 @@ func (h *held) Sync(context.Context) (err error) {
 	return err
 }
 
-// save opens an extent by its name alone, and no link of that name.
-func (h *held) Open(ctx context.Context, name string) (connect.Content, error) {
-	before, err := h.root.Lstat(name)
+// Open does not follow a symbolic link.
+func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error) {
+	before, err := d.root.Lstat(name)
 	if err != nil {
 		return connect.Content{}, err
 	}
 	if !before.Mode().IsRegular() {
-		return connect.Content{}, fmt.Errorf("%w: %s is no regular file", connect.ErrFileChanged, name)
+		return connect.Content{}, fmt.Errorf("%w: %s is not a regular file", connect.ErrFileChanged, name)
 	}
-	f, err := h.root.OpenFile(name, os.O_RDONLY|withoutWaiting, 0)
+	f, err := d.root.OpenFile(name, os.O_RDONLY|openNonblock, 0)
 	if err != nil {
 		return connect.Content{}, err
 	}
@@ -124,48 +123,48 @@ func (h *held) Open(ctx context.Context, name string) (connect.Content, error) {
 	if err != nil {
 		return connect.Content{}, errors.Join(err, f.Close())
 	}
-	read := &steady{file: f, before: opened, root: h.root, name: name}
+	reader := &unchangedReader{file: f, before: opened, root: d.root, name: name}
 	content := struct {
 		io.Reader
 		io.Closer
-	}{connect.ContextReader(ctx, read), f}
-	path := filepath.Join(h.path, name)
+	}{connect.ContextReader(ctx, reader), f}
+	path := filepath.Join(d.path, name)
 	return connect.Content{ReadCloser: content, Bytes: opened.Size(), Origin: path, Log: path, Fingerprint: fingerprintOf(opened)}, nil
 }
 
-// steady reads a file that must not change. The read that would end it fails
-// with ErrFileChanged where it did.
-type steady struct {
+// unchangedReader reads a file. It returns [connect.ErrFileChanged] instead of io.EOF if
+// the file changed meanwhile.
+type unchangedReader struct {
 	file   *os.File
 	before fs.FileInfo
 	root   *os.Root
 	name   string
-	bytes  int64
+	count  int64
 }
 
-func (s *steady) Read(b []byte) (int, error) {
-	n, err := s.file.Read(b)
-	s.bytes += int64(n)
+func (r *unchangedReader) Read(b []byte) (int, error) {
+	n, err := r.file.Read(b)
+	r.count += int64(n)
 	if errors.Is(err, io.EOF) {
-		if changed := s.changed(); changed != nil {
-			return n, changed
+		if err := r.verify(); err != nil {
+			return n, err
 		}
 	}
 	return n, err
 }
 
-// changed looks again, at the file and at what has its name now.
-func (s *steady) changed() error {
-	after, err := s.file.Stat()
+// verify checks that the file is unchanged and still has its name.
+func (r *unchangedReader) verify() error {
+	after, err := r.file.Stat()
 	if err != nil {
 		return err
 	}
-	named, err := s.root.Lstat(s.name)
+	named, err := r.root.Lstat(r.name)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: while it was read: %w", connect.ErrFileChanged, err)
-	case fingerprintOf(after) != fingerprintOf(s.before), !os.SameFile(named, after), s.bytes != s.before.Size():
-		return fmt.Errorf("%w: %s changed while it was read: %d bytes of %s, then %s", connect.ErrFileChanged, s.name, s.bytes, fingerprintOf(s.before), fingerprintOf(after))
+	case fingerprintOf(after) != fingerprintOf(r.before), !os.SameFile(named, after), r.count != r.before.Size():
+		return fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %s; after: %s)", connect.ErrFileChanged, r.name, r.count, fingerprintOf(r.before), fingerprintOf(after))
 	}
 	return nil
 }

@@ -7,29 +7,30 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
+	"strconv"
 	"syscall"
 
 	"github.com/mqhk/mqhk/agent/connect"
 )
 
-// withoutWaiting keeps the opening of a pipe from waiting for its other end.
-const withoutWaiting = syscall.O_NONBLOCK
+// openNonblock prevents the open of a named pipe from blocking.
+const openNonblock = syscall.O_NONBLOCK
 
-// owners remembers the names of users and groups.
-type owners map[[2]uint32]string
+// ownerCache maps a user and group ID to their names.
+type ownerCache map[[2]uint32]string
 
-// of gives user:group of a file. A number without a name stays one; a name that
-// would not stand in a line is left out by its number.
-func (o owners) of(info fs.FileInfo) string {
+// lookup returns user:group of a file. It uses the numeric ID if there is no name, or if
+// the name would need quoting.
+func (o ownerCache) lookup(info fs.FileInfo) string {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
 		return ""
 	}
 	key := [2]uint32{stat.Uid, stat.Gid}
-	if known, ok := o[key]; ok {
-		return known
+	if cached, ok := o[key]; ok {
+		return cached
 	}
-	owner, group := number(stat.Uid), number(stat.Gid)
+	owner, group := strconv.Itoa(int(stat.Uid)), strconv.Itoa(int(stat.Gid))
 	if u, err := user.LookupId(owner); err == nil && connect.IsPlainName(u.Username) {
 		owner = u.Username
 	}
@@ -40,30 +41,30 @@ func (o owners) of(info fs.FileInfo) string {
 	return o[key]
 }
 
-// namesOf tells under how many names a file is known.
-func namesOf(info fs.FileInfo) (uint64, error) {
+func linkCount(info fs.FileInfo) (uint64, error) {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
 		return 0, connect.ErrUnsupportedOS
 	}
-	return uint64(stat.Nlink), nil //nolint:unconvert // its type differs between systems
+	return uint64(stat.Nlink), nil //nolint:unconvert // the type differs between systems
 }
 
-// likeNeighbour gives a file the owner and mode of another.
-func likeNeighbour(f *os.File, neighbour fs.FileInfo) error {
-	own, err := f.Stat()
+// copyOwnerAndMode gives f the owner and mode of sibling.
+func copyOwnerAndMode(f *os.File, sibling fs.FileInfo) error {
+	info, err := f.Stat()
 	if err != nil {
 		return err
 	}
-	want, ok := neighbour.Sys().(*syscall.Stat_t)
-	have, also := own.Sys().(*syscall.Stat_t)
-	if !ok || !also {
+	want, wantOK := sibling.Sys().(*syscall.Stat_t)
+	have, haveOK := info.Sys().(*syscall.Stat_t)
+	if !wantOK || !haveOK {
 		return connect.ErrUnsupportedOS
 	}
 	if want.Uid != have.Uid || want.Gid != have.Gid {
 		if err := f.Chown(int(want.Uid), int(want.Gid)); err != nil {
-			return fmt.Errorf("giving it to %s, who owns its neighbours: %w: the queue manager could not open it; run mqhk as that user", owners{}.of(neighbour), err)
+			return fmt.Errorf("changing the owner to %s like the other extents: %w; the queue "+
+				"manager could not open the file, so run mqhk as that user", ownerCache{}.lookup(sibling), err)
 		}
 	}
-	return f.Chmod(neighbour.Mode().Perm())
+	return f.Chmod(sibling.Mode().Perm())
 }

@@ -7,17 +7,16 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 )
 
-// withoutWaiting is nothing here.
-const withoutWaiting = 0
+const openNonblock = 0
 
-// owners knows none: what a file's owner may do is in its access list, which
-// mqhk does not read.
-type owners struct{}
+// ownerCache reports no owners: Windows uses access control lists, which mqhk does not
+// read.
+type ownerCache struct{}
 
-func (owners) of(fs.FileInfo) string { return "" }
+func (ownerCache) lookup(fs.FileInfo) string { return "" }
 
-// namesOf fails, and so no extent is deleted here.
-func namesOf(fs.FileInfo) (uint64, error) { return 0, connect.ErrUnsupportedOS }
+// linkCount fails, so no extent is deleted on Windows.
+func linkCount(fs.FileInfo) (uint64, error) { return 0, connect.ErrUnsupportedOS }
 
-// likeNeighbour fails, and so no extent is restored here.
-func likeNeighbour(*os.File, fs.FileInfo) error { return connect.ErrUnsupportedOS }
+// copyOwnerAndMode fails, so no extent is restored on Windows.
+func copyOwnerAndMode(*os.File, fs.FileInfo) error { return connect.ErrUnsupportedOS }

@@ -11,14 +11,14 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-func TestFresh(t *testing.T) {
+func TestWithMaxAge(t *testing.T) {
 	for name, test := range map[string]struct {
 		written time.Time
 		want    error
 	}{
-		"of this night": {time.Now().Add(-time.Hour), nil},
-		"of last week":  {time.Now().AddDate(0, 0, -7), ErrStale},
-		"of no time":    {time.Time{}, ErrStale},
+		"an hour old": {time.Now().Add(-time.Hour), nil},
+		"a week old":  {time.Now().AddDate(0, 0, -7), ErrStale},
+		"no clock":    {time.Time{}, ErrStale},
 	} {
 		dialer := WithMaxAge(Dial(new(transcript.Transcript)), test.written, 26*time.Hour)
 		if _, err := dialer.Reader(t.Context()); !errors.Is(err, test.want) {

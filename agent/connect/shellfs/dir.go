@@ -15,198 +15,196 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 )
 
-// The scripts that change a folder in a container. $1 is the folder, $2 the
-// extent; each leaves with one of the codes below. One process of the
-// container looks and acts, so that nothing lies between but the look.
+// The scripts below take the directory as $1 and a file name as $2. Each checks and acts
+// in one shell process, to keep the window for a race small.
 const (
-	codeNotProven = 61
-	codeChanged   = 62
-	codeThere     = 63
+	exitNotLogDir = 61
+	exitChanged   = 62
+	exitExists    = 63
 
-	enter = `cd -- "$1" || exit 61; `
+	changeDir = `cd -- "$1" || exit 61; `
 
-	proveScript = enter + `test -f "$2" || test -f "$1/../$2" || test -f "../$2" || exit 61`
+	verifyScript = changeDir + `test -f "$2" || test -f "$1/../$2" || test -f "../$2" || exit 61`
 
-	removeScript = enter + `found=$(stat -c '%F|%h|%s|%.9Y' -- "$2") || exit 1
-test "$found" = "$3" || { printf '%s\n' "$2 is $found, and $3 was judged" >&2; exit 62; }
+	removeScript = changeDir + `found=$(stat -c '%F|%h|%s|%.9Y' -- "$2") || exit 1
+test "$found" = "$3" || { printf '%s\n' "$2 is $found, expected $3" >&2; exit 62; }
 exec unlink "$2"`
 
-	forceScript = enter + `exec sync .`
+	syncScript = changeDir + `exec sync .`
 
-	lookScript = enter + `exec stat -c '%F|%s|%i|%.9Y' -- "$2"`
+	statScript = changeDir + `exec stat -c '%F|%s|%i|%.9Y' -- "$2"`
 
-	readScript = enter + `exec cat -- "$2"`
+	readScript = changeDir + `exec cat -- "$2"`
 
-	discardScript = enter + `test ! -e "$2" && exit 0; test -f "$2" && exec rm -- "$2"; exit 62`
+	discardScript = changeDir + `test ! -e "$2" && exit 0; test -f "$2" && exec rm -- "$2"; exit 62`
 
-	// $3 is the part, $4 a neighbour, $5 the size that both must have.
-	restoreScript = enter + `test -e "$2" && exit 63
-test "$(stat -c '%F %s' -- "$4")" = "regular file $5" || { echo "its neighbour $4 has another size" >&2; exit 62; }
+	// $3 is the temporary name, $4 the sibling, $5 the size that both must have.
+	restoreScript = changeDir + `test -e "$2" && exit 63
+test "$(stat -c '%F %s' -- "$4")" = "regular file $5" || { echo "the copy does not match the extent size of $4" >&2; exit 62; }
 set -C; umask 077
 cat > "$3" || exit 1
-test "$(stat -c %s -- "$3")" = "$5" || { echo "the content has not the $5 bytes of its neighbours" >&2; exit 62; }
+test "$(stat -c %s -- "$3")" = "$5" || { echo "the content is not $5 bytes long like the other extents" >&2; exit 62; }
 { test "$(stat -c %u:%g -- "$3")" = "$(stat -c %u:%g -- "$4")" || chown --reference="$4" -- "$3"; } && chmod --reference="$4" -- "$3" && sync "$3" || exit 1
 ln -- "$3" "$2" || { test -e "$2" && exit 63; exit 1; }
 rm -- "$3" && sync .`
 )
 
-// distant is a folder in a container.
-type distant struct {
-	contained
+// logDir implements [connect.Dir].
+type logDir struct {
+	fileSystem
 	path string
 }
 
-func (c contained) OpenDir(_ context.Context, path string) (connect.Dir, error) {
-	return &distant{c, path}, nil
+func (f fileSystem) OpenDir(_ context.Context, path string) (connect.Dir, error) {
+	return &logDir{f, path}, nil
 }
 
-// Close has nothing to close.
-func (*distant) Close() error { return nil }
+func (*logDir) Close() error { return nil }
 
-// script runs one of the scripts in the folder.
-func (d *distant) script(ctx context.Context, text string, input io.Reader, parameters ...string) (connect.ExecResult, error) {
-	argv := append([]string{"sh", "-c", text, "sh", d.path}, parameters...)
+// runScript runs a script in the directory and converts its exit code to an error.
+func (d *logDir) runScript(ctx context.Context, script string, input io.Reader, args ...string) (connect.ExecResult, error) {
+	argv := append([]string{"sh", "-c", script, "sh", d.path}, args...)
 	result, err := d.shell.Run(ctx, argv, input)
 	if err != nil || result.ExitCode == 0 {
 		return result, err
 	}
-	why := connect.NewExitError(result)
+	exitErr := connect.NewExitError(result)
 	switch result.ExitCode {
-	case codeNotProven:
-		return result, fmt.Errorf("%w: cannot enter %s: %w", connect.ErrNotLogDir, d.path, why)
-	case codeChanged:
-		return result, fmt.Errorf("%w: %w", connect.ErrFileChanged, why)
-	case codeThere:
-		return result, fmt.Errorf("%w: %w", connect.ErrExists, why)
+	case exitNotLogDir:
+		return result, fmt.Errorf("%w: cannot enter %s: %w", connect.ErrNotLogDir, d.path, exitErr)
+	case exitChanged:
+		return result, fmt.Errorf("%w: %w", connect.ErrFileChanged, exitErr)
+	case exitExists:
+		return result, fmt.Errorf("%w: %w", connect.ErrExists, exitErr)
 	}
-	return result, why
+	return result, exitErr
 }
 
-func (d *distant) Verify(ctx context.Context, marker string) error {
-	result, err := d.script(ctx, proveScript, nil, marker)
+func (d *logDir) Verify(ctx context.Context, marker string) error {
+	result, err := d.runScript(ctx, verifyScript, nil, marker)
 	if errors.Is(err, connect.ErrNotLogDir) {
 		return fmt.Errorf("%w: there is no %s in %s or its parent: %w", connect.ErrNotLogDir, marker, d.path, connect.NewExitError(result))
 	}
 	return err
 }
 
-func (d *distant) Names(ctx context.Context) ([]string, error) {
-	listed, err := d.output(ctx, "ls", "-AU", "--quoting-style=c", "--", strings.TrimRight(d.path, "/")+"/")
+func (d *logDir) Names(ctx context.Context) ([]string, error) {
+	listing, err := d.output(ctx, "ls", "-AU", "--quoting-style=c", "--", strings.TrimRight(d.path, "/")+"/")
 	if err != nil {
 		return nil, err
 	}
 	var names []string
-	for line := range strings.Lines(string(listed)) {
+	for line := range strings.Lines(string(listing)) {
 		name, err := strconv.Unquote(strings.TrimSuffix(line, "\n"))
 		if err != nil {
-			return nil, fmt.Errorf("it is not what ls prints (GNU coreutils): %q", line)
+			return nil, fmt.Errorf("unexpected output from ls (GNU coreutils is required): %q", line)
 		}
 		names = append(names, name)
 	}
 	return names, nil
 }
 
-// fingerprint is how [multi.Extent.Fingerprint] writes size and time.
-var fingerprint = regexp.MustCompile(`^bytes=([0-9]+) modified=(\S+)$`)
+// fingerprintPattern matches a [connect.FileFingerprint].
+var fingerprintPattern = regexp.MustCompile(`^bytes=([0-9]+) modified=(\S+)$`)
 
-// statOf gives what stat prints of a file with that fingerprint.
-func statOf(text string) (string, error) {
-	found := fingerprint.FindStringSubmatch(text)
-	if found == nil {
-		return "", fmt.Errorf("%w: %q was judged, which does not say when it was changed", connect.ErrFileChanged, text)
+// expectedStat returns what stat in removeScript prints for a file with the fingerprint.
+func expectedStat(text string) (string, error) {
+	match := fingerprintPattern.FindStringSubmatch(text)
+	if match == nil {
+		return "", fmt.Errorf("%w: fingerprint %q has no modification time", connect.ErrFileChanged, text)
 	}
-	modified, err := time.Parse(time.RFC3339Nano, found[2])
+	modified, err := time.Parse(time.RFC3339Nano, match[2])
 	if err != nil {
-		return "", fmt.Errorf("%w: %q was judged: %w", connect.ErrFileChanged, text, err)
+		return "", fmt.Errorf("%w: invalid fingerprint %q: %w", connect.ErrFileChanged, text, err)
 	}
 	kind := "regular file"
-	if found[1] == "0" {
+	if match[1] == "0" {
 		kind = "regular empty file"
 	}
-	return fmt.Sprintf("%s|1|%s|%d.%09d", kind, found[1], modified.Unix(), modified.Nanosecond()), nil
+	return fmt.Sprintf("%s|1|%s|%d.%09d", kind, match[1], modified.Unix(), modified.Nanosecond()), nil
 }
 
-func (d *distant) Remove(ctx context.Context, name, fingerprint string) error {
-	want, err := statOf(fingerprint)
+func (d *logDir) Remove(ctx context.Context, name, fingerprint string) error {
+	want, err := expectedStat(fingerprint)
 	if err == nil {
-		_, err = d.script(ctx, removeScript, nil, name, want)
+		_, err = d.runScript(ctx, removeScript, nil, name, want)
 	}
 	return err
 }
 
-func (d *distant) Sync(ctx context.Context) error {
-	_, err := d.script(ctx, forceScript, nil)
+func (d *logDir) Sync(ctx context.Context) error {
+	_, err := d.runScript(ctx, syncScript, nil)
 	return err
 }
 
-func (d *distant) Discard(ctx context.Context, name string) error {
-	_, err := d.script(ctx, discardScript, nil, connect.TempName(name))
+func (d *logDir) Discard(ctx context.Context, name string) error {
+	_, err := d.runScript(ctx, discardScript, nil, connect.TempName(name))
 	return err
 }
 
-func (d *distant) Restore(ctx context.Context, name, neighbour string, size int64, content io.Reader) error {
+func (d *logDir) Restore(ctx context.Context, name, sibling string, size int64, content io.Reader) error {
 	if err := d.Discard(ctx, name); err != nil {
 		return err
 	}
-	read := &proofread{from: io.LimitReader(content, size+1)}
-	_, err := d.script(ctx, restoreScript, read, name, connect.TempName(name), neighbour, strconv.FormatInt(size, 10))
+	reader := &holdbackReader{source: io.LimitReader(content, size+1)}
+	_, err := d.runScript(ctx, restoreScript, reader, name, connect.TempName(name), sibling, strconv.FormatInt(size, 10))
 	if err != nil {
-		err = errors.Join(read.failed(), err, d.Discard(context.WithoutCancel(ctx), name))
+		err = errors.Join(reader.sourceErr(), err, d.Discard(context.WithoutCancel(ctx), name))
 	}
 	return err
 }
 
-// proofread gives what is read one piece late, so that the last piece comes only
-// once the source has ended well: a process at the other end takes the end of
-// its input for the end of the content, whatever the reason.
-type proofread struct {
-	from  io.Reader
-	ready []byte // may be given
-	next  []byte // waits for what the source says next
-	err   error  // what the source said; nil: it goes on
+// holdbackReader withholds the last chunk until its source returns io.EOF. The receiving
+// process cannot distinguish a read error from the end of its input, so it must see too
+// few bytes in that case.
+type holdbackReader struct {
+	source   io.Reader
+	ready    []byte // may be returned
+	withheld []byte // the most recent chunk
+	err      error  // from source
 }
 
-func (p *proofread) Read(b []byte) (int, error) {
-	for len(p.ready) == 0 {
-		if p.err != nil {
-			return 0, p.err
+func (r *holdbackReader) Read(b []byte) (int, error) {
+	for len(r.ready) == 0 {
+		if r.err != nil {
+			return 0, r.err
 		}
-		piece := make([]byte, 32<<10)
-		n, err := p.from.Read(piece)
+		chunk := make([]byte, 32<<10)
+		n, err := r.source.Read(chunk)
 		if n > 0 {
-			p.ready, p.next = p.next, piece[:n]
+			r.ready, r.withheld = r.withheld, chunk[:n]
 		}
-		if p.err = err; errors.Is(err, io.EOF) {
-			p.ready, p.next = append(p.ready, p.next...), nil
+		if r.err = err; errors.Is(err, io.EOF) {
+			r.ready, r.withheld = append(r.ready, r.withheld...), nil
 		}
 	}
-	n := copy(b, p.ready)
-	p.ready = p.ready[n:]
+	n := copy(b, r.ready)
+	r.ready = r.ready[n:]
 	return n, nil
 }
 
-// failed gives why the source did not end well.
-func (p *proofread) failed() error {
-	if errors.Is(p.err, io.EOF) {
+// sourceErr returns the source's error, unless it was io.EOF.
+func (r *holdbackReader) sourceErr() error {
+	if errors.Is(r.err, io.EOF) {
 		return nil
 	}
-	return p.err
+	return r.err
 }
 
-// save looks, reads and looks again.
-func (d *distant) Open(ctx context.Context, name string) (connect.Content, error) {
-	before, err := d.script(ctx, lookScript, nil, name)
+// Open runs stat before and after reading, to detect changes.
+func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error) {
+	before, err := d.runScript(ctx, statScript, nil, name)
 	if err != nil {
 		return connect.Content{}, err
 	}
-	words := strings.Split(string(before.Stdout), "|")
-	if len(words) != 4 || words[0] != "regular file" {
-		return connect.Content{}, fmt.Errorf("%w: %s is %q", connect.ErrFileChanged, name, before.Stdout)
+	fields := strings.Split(string(before.Stdout), "|")
+	if len(fields) != 4 || fields[0] != "regular file" {
+		return connect.Content{}, fmt.Errorf("%w: %s is not a regular file: stat printed %q", connect.ErrFileChanged, name, before.Stdout)
 	}
-	size, err := strconv.ParseInt(words[1], 10, 64)
-	modified, unread := parseSeconds(strings.TrimSpace(words[3]))
-	if err = errors.Join(err, unread); err != nil {
-		return connect.Content{}, fmt.Errorf("%w: %s is %q", connect.ErrFileChanged, name, before.Stdout)
+	size, err := strconv.ParseInt(fields[1], 10, 64)
+	modified, timeErr := parseTimestamp(strings.TrimSpace(fields[3]))
+	if err = errors.Join(err, timeErr); err != nil {
+		return connect.Content{}, fmt.Errorf("%w: unexpected output from stat for %s: %q", connect.ErrFileChanged, name, before.Stdout)
 	}
 	stream, err := d.shell.Start(ctx, []string{"sh", "-c", readScript, "sh", d.path, name})
 	if err != nil {
@@ -214,9 +212,9 @@ func (d *distant) Open(ctx context.Context, name string) (connect.Content, error
 	}
 	checked := &checkedReader{source: stream}
 	checked.check = func() error {
-		after, err := d.script(ctx, lookScript, nil, name)
+		after, err := d.runScript(ctx, statScript, nil, name)
 		if err == nil && (!bytes.Equal(after.Stdout, before.Stdout) || checked.count != size) {
-			err = fmt.Errorf("%w: %s changed while it was read: %d bytes of %q, then %q", connect.ErrFileChanged, name, checked.count, before.Stdout, after.Stdout)
+			err = fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %q; after: %q)", connect.ErrFileChanged, name, checked.count, before.Stdout, after.Stdout)
 		}
 		return err
 	}
@@ -224,8 +222,8 @@ func (d *distant) Open(ctx context.Context, name string) (connect.Content, error
 		io.Reader
 		io.Closer
 	}{connect.ContextReader(ctx, checked), stream}
-	judged := connect.FileFingerprint(size, modified)
-	return connect.Content{ReadCloser: content, Bytes: size, Origin: d.path + "/" + name, Fingerprint: judged}, nil
+	fingerprint := connect.FileFingerprint(size, modified)
+	return connect.Content{ReadCloser: content, Bytes: size, Origin: d.path + "/" + name, Fingerprint: fingerprint}, nil
 }
 
 // checkedReader calls check when source ends, and returns its error, if any,

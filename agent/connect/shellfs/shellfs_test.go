@@ -16,27 +16,27 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// What a process gets of a source that does not end well is not all of it.
-func TestProofread(t *testing.T) {
+// If the source fails, the content must arrive incomplete.
+func TestHoldbackReader(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		content := rapid.SliceOfN(rapid.Byte(), 1, 100_000).Draw(t, "content")
 		source := iotest.DataErrReader(bytes.NewReader(content))
 		if rapid.Bool().Draw(t, "small") {
 			source = iotest.HalfReader(source)
 		}
-		got, err := io.ReadAll(&proofread{from: source})
+		got, err := io.ReadAll(&holdbackReader{source: source})
 		if err != nil || !bytes.Equal(got, content) {
 			t.Fatalf("%d bytes of %d, %v", len(got), len(content), err)
 		}
 		broken := errors.New("broken")
-		got, err = io.ReadAll(&proofread{from: io.MultiReader(bytes.NewReader(content), iotest.ErrReader(broken))})
+		got, err = io.ReadAll(&holdbackReader{source: io.MultiReader(bytes.NewReader(content), iotest.ErrReader(broken))})
 		if !errors.Is(err, broken) || len(got) >= len(content) || !bytes.HasPrefix(content, got) {
 			t.Fatalf("%d bytes of %d, %v", len(got), len(content), err)
 		}
 	})
 }
 
-func TestParseListed(t *testing.T) {
+func TestParseLsLine(t *testing.T) {
 	for line, want := range map[string]string{
 		`total 12`: "",
 		`-rw-rw---- 1 mqm mqm 16785408 1779840000.123456789 "S0000100.LOG"`: "S0000100.LOG 16785408 2026-05-27T00:00:00.123456789Z mqm:mqm -rw-rw----\n",
@@ -47,7 +47,7 @@ func TestParseListed(t *testing.T) {
 		`-rw-rw---- 1 mqm mqm 5 1779840000.5 "a"`:                           "error",
 		`-rw-rw---- 1 mqm mqm 5 May 27 12:00 S0000100.LOG`:                  "error",
 	} {
-		e, ok, err := parseListed(line)
+		e, ok, err := parseLsLine(line)
 		got := ""
 		switch {
 		case err != nil:
@@ -61,28 +61,27 @@ func TestParseListed(t *testing.T) {
 	}
 }
 
-func FuzzParseListed(f *testing.F) {
+func FuzzParseLsLine(f *testing.F) {
 	f.Add(`-rw-rw---- 1 mqm mqm 16785408 1779840000.123456789 "S0000100.LOG"`)
 	f.Add(`lrwxrwxrwx 1 mqm mqm 5 1779840000.000000000 "l" -> "x"`)
 	f.Fuzz(func(t *testing.T, line string) {
-		if e, ok, err := parseListed(line); err == nil && ok && (e.Size < 0 || strings.Count(string(e.AppendLine(nil)), "\n") != 1) {
+		if e, ok, err := parseLsLine(line); err == nil && ok && (e.Size < 0 || strings.Count(string(e.AppendLine(nil)), "\n") != 1) {
 			t.Errorf("%q became %+v", line, e)
 		}
 	})
 }
 
-// The fingerprint of a file comes to what stat prints of it, and back.
-func TestStatOf(t *testing.T) {
+func TestExpectedStat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		bytes, nano := rapid.Int64Min(1).Draw(t, "bytes"), rapid.Int64Range(0, 4e18).Draw(t, "nano")
 		text := multi.Extent{Bytes: bytes, Modified: time.Unix(0, nano)}.Fingerprint()
-		got, err := statOf(text)
+		got, err := expectedStat(text)
 		if want := fmt.Sprintf("regular file|1|%d|%d.%09d", bytes, nano/1e9, nano%1e9); got != want || err != nil {
 			t.Fatalf("%s: %q, %v, want %q", text, got, err, want)
 		}
 	})
 	for _, bad := range []string{"", "bytes=5", "bytes=x modified=2026-05-27T12:00:00Z", "bytes=5 modified=today", "bytes=5 modified=2026-05-27T12:00:00Z; rm"} {
-		if _, err := statOf(bad); err == nil {
+		if _, err := expectedStat(bad); err == nil {
 			t.Errorf("%q", bad)
 		}
 	}

@@ -16,17 +16,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// machineStation is an estate with queue managers of Multiplatforms, QM1 and
-// QM2 on a machine each.
-type machineStation struct {
+// fixture is an estate with the Multiplatforms queue managers QM1 and QM2, each on its
+// own host.
+type fixture struct {
 	*testing.T
 	dir string
 	*Estates
 }
 
-func newMachineStation(t *testing.T) *machineStation {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := &machineStation{t, filepath.Join(t.TempDir(), "estate"), NewEstates()}
+	s := &fixture{t, filepath.Join(t.TempDir(), "estate"), NewEstates()}
 	e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), NoSync: true})
 	s.must(err)
 	for _, name := range []string{"QM1", "QM2"} {
@@ -36,42 +36,41 @@ func newMachineStation(t *testing.T) *machineStation {
 	return s
 }
 
-func (s *machineStation) must(err error) {
+func (s *fixture) must(err error) {
 	s.Helper()
 	if err != nil {
 		s.Fatal(err)
 	}
 }
 
-func (s *machineStation) look(queueManager string) connect.Host {
+func (s *fixture) openRead(queueManager string) connect.Host {
 	s.Helper()
 	r, err := s.Transport(s.dir, queueManager).OpenHost(s.Context(), connect.Plan)
 	s.must(err)
 	return r
 }
 
-func (s *machineStation) change(queueManager string) connect.Host {
+func (s *fixture) openWrite(queueManager string) connect.Host {
 	s.Helper()
 	r, err := s.Transport(s.dir, queueManager).OpenHost(s.Context(), connect.Apply)
 	s.must(err)
 	return r
 }
 
-// run runs a command that has to end well, and gives what it printed.
-func (s *machineStation) run(r connect.Host, stdin string, argv ...string) string {
+// run returns the output of a command that must succeed.
+func (s *fixture) run(r connect.Host, stdin string, argv ...string) string {
 	s.Helper()
-	ended, err := r.Exec.Run(s.Context(), argv, strings.NewReader(stdin))
-	if err != nil || ended.ExitCode != 0 {
-		s.Errorf("%q: exit code %d, %s, %v", argv, ended.ExitCode, ended.Stderr, err)
+	result, err := r.Exec.Run(s.Context(), argv, strings.NewReader(stdin))
+	if err != nil || result.ExitCode != 0 {
+		s.Errorf("%q: exit code %d, %s, %v", argv, result.ExitCode, result.Stderr, err)
 	}
-	return string(ended.Stdout)
+	return string(result.Stdout)
 }
 
-// Who looks is answered, on a disk that refuses to be written, and is refused
-// whatever does more than show something: it never gets to the estate.
-func TestLookAtAMachine(t *testing.T) {
-	s := newMachineStation(t)
-	r := s.look("QM1")
+// A read-only host answers display commands and does not send any other.
+func TestReadOnlyHost(t *testing.T) {
+	s := newFixture(t)
+	r := s.openRead("QM1")
 	if out := s.run(r, "DISPLAY QMSTATUS LOG\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "CURRLOG(S0000000.LOG)") {
 		t.Error(out)
 	}
@@ -90,58 +89,58 @@ func TestLookAtAMachine(t *testing.T) {
 		t.Error(err)
 	}
 	if at := r.Now(); at.Format(time.DateTime) != "2026-01-05 06:00:04" {
-		t.Errorf("it is %s", at)
+		t.Errorf("time is %s", at)
 	}
 	if _, _, limited := r.Files.(quotaFS).quota(); limited {
-		t.Error("the file system has a limit")
+		t.Error("the file system has a quota")
 	}
 	for range 2 {
 		s.must(r.Close())
 	}
 	if _, err := r.Exec.Run(t.Context(), []string{"dspmq"}, nil); !errors.Is(err, connect.ErrNotSent) {
-		t.Errorf("after the end: %v", err)
+		t.Errorf("after Close: %v", err)
 	}
 }
 
-// A change takes time, a display none; who looks meanwhile sees what was done.
-func TestChangeAMachine(t *testing.T) {
-	s := newMachineStation(t)
-	w, other := s.change("QM1"), s.change("QM2")
-	r := s.look("QM1")
+// Changes advance the clock and displays do not. A concurrent reader sees the changes.
+func TestWritableHost(t *testing.T) {
+	s := newFixture(t)
+	w, other := s.openWrite("QM1"), s.openWrite("QM2")
+	r := s.openRead("QM1")
 	before := w.Now()
 	s.run(w, "DEFINE QLOCAL(A)\nend\n", "runmqsc", "QM1")
 	s.run(w, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1")
-	if passed := w.Now().Sub(before); passed != 2*time.Second {
-		t.Errorf("%s have passed", passed)
+	if elapsed := w.Now().Sub(before); elapsed != 2*time.Second {
+		t.Errorf("%s have passed", elapsed)
 	}
 	if out := s.run(r, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
 		t.Error(out)
 	}
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, a := range []struct {
 		r    connect.Host
 		name string
 	}{{w, "QM1"}, {other, "QM2"}} {
-		all.Go(func() { s.run(a.r, "", "rcdmqimg", "-m", a.name, "-t", "all", "*") })
-		all.Go(func() { s.run(a.r, "DISPLAY QMSTATUS ALL\nend\n", "runmqsc", a.name) })
+		wg.Go(func() { s.run(a.r, "", "rcdmqimg", "-m", a.name, "-t", "all", "*") })
+		wg.Go(func() { s.run(a.r, "DISPLAY QMSTATUS ALL\nend\n", "runmqsc", a.name) })
 	}
-	all.Wait()
-	for _, open := range []connect.Host{w, other, r} {
-		s.must(open.Close())
+	wg.Wait()
+	for _, host := range []connect.Host{w, other, r} {
+		s.must(host.Close())
 	}
-	if out := s.run(s.look("QM1"), "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
+	if out := s.run(s.openRead("QM1"), "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
 		t.Error(out)
 	}
 }
 
-// Others who have the estate keep a change out, and a name that is not there is
-// an error that leaves it free.
-func TestMachineInUse(t *testing.T) {
+// An open reader locks out writers. An unknown queue manager must not leave the estate
+// locked.
+func TestHostLocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newMachineStation(t)
-		r := s.look("QM1")
+		s := newFixture(t)
+		r := s.openRead("QM1")
 		if _, err := s.Transport(s.dir, "QM1").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrLocked) {
-			t.Errorf("while a reader has it: %v", err)
+			t.Errorf("with an open reader: %v", err)
 		}
 		s.must(r.Close())
 		if _, err := s.Transport(s.dir, "QM9").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrNoManager) {
@@ -150,7 +149,7 @@ func TestMachineInUse(t *testing.T) {
 		if _, err := s.Transport(s.dir, "QM9").OpenHost(t.Context(), connect.Plan); !errors.Is(err, sim.ErrNoManager) {
 			t.Error(err)
 		}
-		s.must(s.change("QM1").Close())
+		s.must(s.openWrite("QM1").Close())
 	})
 }
 

@@ -8,60 +8,58 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// deleteCommand lets receivers go. No display may name it ([observe.Classify]),
-// so CHKOBJ can't test it: OBJECT_PRIVILEGES does.
+// deleteCommand must not appear in a CL query (see [classify.Classify]), so it is checked
+// with OBJECT_PRIVILEGES instead of CHKOBJ.
 const deleteCommand = "DLTJRNRCV"
 
-// enough are the authorities of OBJECT_PRIVILEGES with which a command can be
-// given.
-var enough = []string{"*USE", "*CHANGE", "*ALL"}
+// sufficientForCommand lists the predefined authorities that allow a command to be run.
+var sufficientForCommand = []string{"*USE", "*CHANGE", "*ALL"}
 
-// testCommand reads who may give the command. What was granted the user in
-// person counts; else what its group QMQMADM has where it shows, else what
-// everybody may.
-func (c *checker) testCommand(row *platform.Checked, a authority, words []string) {
-	body, err := c.ask(row, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+a.object.name+"' AND OBJECT_TYPE='*CMD'")
+// checkCommand checks the authority to run a command. The user's private authority takes
+// precedence over that of QMQMADM, and that over the public authority.
+func (c *checker) checkCommand(result *platform.Checked, a objectCheck, authorities []string) {
+	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+a.object.name+"' AND OBJECT_TYPE='*CMD'")
 	if err != nil {
-		row.Verdict = platform.Unknown
-		_, row.Detail = reasonOf(err)
+		result.Verdict = platform.Unknown
+		_, result.Detail = classifyFailure(err)
 		return
 	}
 	t, err := mq.ReadTable(body)
 	if err != nil {
-		row.Verdict, row.Detail = platform.Unknown, err.Error()
+		result.Verdict, result.Detail = platform.Unknown, err.Error()
 		return
 	}
-	for _, user := range []string{c.who.name, mqAdministrators, "*PUBLIC"} {
-		for _, found := range t.Rows() {
-			named := found.Text("AUTHORIZATION_NAME") + found.Text("AUTHORIZATION_USER")
-			if named != user || found.Text("SYSTEM_OBJECT_NAME") != a.object.name {
+	for _, user := range []string{c.user.name, mqAdministrators, "*PUBLIC"} {
+		for _, privilege := range t.Rows() {
+			holder := privilege.Text("AUTHORIZATION_NAME") + privilege.Text("AUTHORIZATION_USER")
+			if holder != user || privilege.Text("SYSTEM_OBJECT_NAME") != a.object.name {
 				continue
 			}
-			row.Detail = user + " has " + found.Text("OBJECT_AUTHORITY")
-			if row.Verdict = suffices(found); row.Verdict == platform.No {
-				c.grant(row, a, words)
+			result.Detail = user + " has " + privilege.Text("OBJECT_AUTHORITY")
+			if result.Verdict = includesUse(privilege); result.Verdict == platform.No {
+				c.setGrant(result, a, authorities)
 			}
 			return
 		}
 	}
-	row.Verdict, row.Detail = platform.Unknown, "it is not shown to the user"
-	if slices.Contains(c.who.special, "*ALLOBJ") {
-		row.Verdict, row.Detail = platform.Yes, "*ALLOBJ"
+	result.Verdict, result.Detail = platform.Unknown, "the user cannot see the command's authorities"
+	if slices.Contains(c.user.special, "*ALLOBJ") {
+		result.Verdict, result.Detail = platform.Yes, "*ALLOBJ"
 	}
 }
 
-// suffices tells whether a row of OBJECT_PRIVILEGES holds *USE: as one of the
-// sets, or one by one.
-func suffices(found mq.Row) platform.Verdict {
-	switch word := strings.ToUpper(found.Text("OBJECT_AUTHORITY")); {
-	case slices.Contains(enough, word):
+// includesUse reports whether a row of OBJECT_PRIVILEGES includes *USE, as a predefined
+// set or as individual authorities.
+func includesUse(privilege mq.Row) platform.Verdict {
+	switch authority := strings.ToUpper(privilege.Text("OBJECT_AUTHORITY")); {
+	case slices.Contains(sufficientForCommand, authority):
 		return platform.Yes
-	case word == "*EXCLUDE":
+	case authority == "*EXCLUDE":
 		return platform.No
 	}
 	verdict := platform.Yes
 	for _, column := range []string{"OBJECT_OPERATIONAL", "DATA_READ", "DATA_EXECUTE"} {
-		switch strings.ToUpper(found.Text(column)) {
+		switch strings.ToUpper(privilege.Text(column)) {
 		case "YES":
 		case "NO":
 			return platform.No

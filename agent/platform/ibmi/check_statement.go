@@ -6,70 +6,69 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 )
 
-// authorityOrder is the order in which authorities are written, those of GRTOBJAUT.
+// authorityOrder lists the specific authorities in the order of GRTOBJAUT.
 var authorityOrder = []string{
 	"*OBJOPR", "*OBJMGT", "*OBJEXIST", "*OBJALTER", "*OBJREF", "*READ", "*ADD", "*UPD", "*DLT", "*EXECUTE",
 }
 
-// use is what *USE stands for.
-var use = []string{"*OBJOPR", "*READ", "*EXECUTE"}
+// useAuthorities are the authorities that make up *USE.
+var useAuthorities = []string{"*OBJOPR", "*READ", "*EXECUTE"}
 
-// union gives the words of several lists once, in order; *USE where they are
-// just that.
-func union(lists ...[]string) []string {
+// unionAuthorities returns the sorted union of lists, abbreviated to *USE if it is
+// exactly that.
+func unionAuthorities(lists ...[]string) []string {
 	all := slices.Concat(lists...)
 	if slices.Contains(all, "*USE") {
-		all = append(all, use...)
+		all = append(all, useAuthorities...)
 	}
-	words := slices.DeleteFunc(slices.Clone(authorityOrder), func(word string) bool { return !slices.Contains(all, word) })
-	if slices.Equal(words, use) {
+	authorities := slices.DeleteFunc(slices.Clone(authorityOrder), func(authority string) bool { return !slices.Contains(all, authority) })
+	if slices.Equal(authorities, useAuthorities) {
 		return []string{"*USE"}
 	}
-	return words
+	return authorities
 }
 
-// checkObject gives CHKOBJ OBJ(library/name) OBJTYPE() AUT(): the test of an
-// authority that changes nothing.
-func checkObject(o object, words []string) (string, error) {
-	return o.statement("CHKOBJ", nil, words)
+// chkobjCommand returns the read-only command that tests authorities on o.
+func chkobjCommand(o object, authorities []string) (string, error) {
+	return o.command("CHKOBJ", nil, authorities)
 }
 
-// grantObject gives GRTOBJAUT of these authorities to a user.
-func grantObject(o object, user string, words []string) (string, error) {
+// grantCommand returns the command that grants authorities on o to user.
+func grantCommand(o object, user string, authorities []string) (string, error) {
 	if err := cl.CheckName(user); err != nil {
 		return "", err
 	}
-	return o.statement("GRTOBJAUT", []cl.Param{param("USER", user)}, words)
+	return o.command("GRTOBJAUT", []cl.Param{param("USER", user)}, authorities)
 }
 
-// object is an object of the system.
+// object identifies an IBM i object.
 type object struct {
-	library, name string // the name may end in * where it is to be granted
-	kind          string // *JRN
+	library, name string // name may be generic, such as AMQA*
+	kind          string // object type, such as *JRN
 }
 
-// statement gives a command on the object.
-func (o object) statement(command string, more []cl.Param, words []string) (string, error) {
-	plain := o.name
-	if n := len(plain); n > 1 && plain[n-1] == '*' {
-		plain = plain[:n-1]
+// command formats a CL command with the parameters OBJ, OBJTYPE, extra and AUT.
+func (o object) command(commandName string, extra []cl.Param, authorities []string) (string, error) {
+	prefix := o.name
+	if n := len(prefix); n > 1 && prefix[n-1] == '*' {
+		prefix = prefix[:n-1]
 	}
-	for _, name := range []string{o.library, plain} {
+	for _, name := range []string{o.library, prefix} {
 		if err := cl.CheckName(name); err != nil {
 			return "", err
 		}
 	}
-	params := append([]cl.Param{param("OBJ", o.String()), param("OBJTYPE", o.kind)}, more...)
-	return cl.Command{Name: command, Params: append(params, param("AUT", words...))}.String(), nil
+	params := append([]cl.Param{param("OBJ", o.String()), param("OBJTYPE", o.kind)}, extra...)
+	return cl.Command{Name: commandName, Params: append(params, param("AUT", authorities...))}.String(), nil
 }
 
-// String gives LIBRARY/NAME.
+// String returns LIBRARY/NAME.
 func (o object) String() string { return cl.Qualified{Library: o.library, Name: o.name}.String() }
 
-func param(keyword string, words ...string) cl.Param {
-	values := make([]cl.Value, len(words))
-	for i, word := range words {
-		values[i] = cl.Value{Text: word}
+func param(keyword string, texts ...string) cl.Param {
+	values := make([]cl.Value, len(texts))
+	for i, text := range texts {
+		values[i] = cl.Value{Text: text}
 	}
 	return cl.Param{Keyword: keyword, Values: values}
 }

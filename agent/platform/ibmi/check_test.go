@@ -1,300 +1,236 @@
 package ibmi
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"maps"
 	"slices"
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/mqhk/mqhk/agent/connect"
-	simconn "github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/plugins"
 )
 
-// housekeeper is a station on which MQHK, a user of its own, keeps house.
-type housekeeper struct {
-	*station
-	user connect.Gate // what MQHK reaches
+// fakeSystem maps a query prefix to its response. A response that begins with a message
+// ID is returned as a failure.
+type fakeSystem map[string]string
+
+func (s fakeSystem) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	for prefix, body := range s {
+		if strings.HasPrefix(q.Text, prefix) {
+			if messageID.MatchString(body) {
+				return mq.Answer{}, &mq.Failed{Question: q, Body: []byte(body)}
+			}
+			return mq.Answer{Body: []byte(body)}, nil
+		}
+	}
+	return mq.Answer{}, &mq.NotAnswered{Question: q}
 }
 
-func newHousekeeper(t *testing.T) *housekeeper {
-	t.Helper()
-	h := &housekeeper{station: newStation(t, "ORDERS")}
-	h.user = connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": connect.As(Dial(simconn.NewEstates().Transport(h.dir, "ORDERS")), "MQHK")})
-	h.officer("CRTUSRPRF USRPRF(MQHK)", "GRTOBJAUT OBJ(MQVAULT) OBJTYPE(*LIB) USER(*PUBLIC) AUT(*EXCLUDE)")
-	return h
+func TestCheckObjects(t *testing.T) {
+	check := objectCheck{description: "library", object: object{"QSYS", "MQVAULT", "*LIB"}, required: map[platform.Use][]string{platform.ForSave: {"*READ", "*ADD"}}, grant: "CRTLIB LIB(MQVAULT)"}
+	grant := "GRTOBJAUT OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) USER(MQHK) AUT(*READ *ADD)"
+	for _, test := range []struct {
+		name, response string
+		want           platform.Verdict
+		grants         []string
+		detail         string
+	}{
+		{"authorized", "", platform.Yes, nil, ""},
+		{"not authorized", "CPF9802: Not authorized to object MQVAULT.\nmore", platform.No, []string{grant}, "CPF9802: Not authorized to object MQVAULT."},
+		{"translated message", "CPF9802: Keine Berechtigung", platform.No, []string{grant}, "CPF9802: Keine Berechtigung"},
+		{"not found", "CPF9810: Library not found.", platform.No, []string{"CRTLIB LIB(MQVAULT)", grant}, "CPF9810: Library not found."},
+		{"library not authorized", "CPF9820: Not authorized to use library.", platform.Unknown, nil, detailLibraryDenied},
+		{"unrecognized message", "CPF9999: Function check.", platform.Unknown, nil, "CPF9999: Function check."},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": test.response}, user: profile{name: "MQHK"}}
+			got, ok := c.checkObjects(check, layout{})
+			if !ok || got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
+				t.Errorf("%t %+v", ok, got)
+			}
+			if want := "CL : CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)"; !slices.Equal(got.Questions, []string{want}) {
+				t.Errorf("queries: %q", got.Questions)
+			}
+		})
+	}
+	c := &checker{ctx: t.Context(), querier: fakeSystem{}, needs: platform.Needs{Uses: []platform.Use{platform.ForPlan}}}
+	if got, ok := c.checkObjects(check, layout{}); ok {
+		t.Errorf("a plan does not need this check: %+v", got)
+	}
 }
 
-// officer gives commands as who may do everything.
-func (h *housekeeper) officer(commands ...string) {
-	h.t.Helper()
-	h.on(func(e *sim.Estate) {
-		for _, text := range commands {
-			h.cl(e, "ORDERS", text)
+// A private authority takes precedence over the public one.
+func TestCheckDeleteCommand(t *testing.T) {
+	const header = "SYSTEM_OBJECT_NAME,AUTHORIZATION_NAME,OBJECT_AUTHORITY,OBJECT_OPERATIONAL,DATA_READ,DATA_EXECUTE\n"
+	check := objectCheck{description: "command", object: object{"QSYS", deleteCommand, "*CMD"}, required: map[platform.Use][]string{platform.ForDelete: {"*USE"}}}
+	for _, test := range []struct {
+		name, rows string
+		want       platform.Verdict
+	}{
+		{"public use", "DLTJRNRCV,*PUBLIC,*USE,,,\n", platform.Yes},
+		{"public exclude", "DLTJRNRCV,*PUBLIC,*EXCLUDE,,,\n", platform.No},
+		{"private exclude", "DLTJRNRCV,*PUBLIC,*USE,,,\nDLTJRNRCV,MQHK,*EXCLUDE,,,\n", platform.No},
+		{"private all", "DLTJRNRCV,*PUBLIC,*EXCLUDE,,,\nDLTJRNRCV,MQHK,*ALL,,,\n", platform.Yes},
+		{"user-defined", "DLTJRNRCV,MQHK,USER DEFINED,YES,YES,YES\n", platform.Yes},
+		{"user-defined, one missing", "DLTJRNRCV,MQHK,USER DEFINED,YES,NO,YES\n", platform.No},
+		{"user-defined, not shown", "DLTJRNRCV,MQHK,USER DEFINED,,,\n", platform.Unknown},
+		{"other command", "SAVOBJ,MQHK,*ALL,,,\n", platform.Unknown},
+		{"other user", "DLTJRNRCV,OTHER,*ALL,,,\n", platform.Unknown},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := &checker{ctx: t.Context(), querier: fakeSystem{"QSYS2.OBJECT_PRIVILEGES": header + test.rows}, user: profile{name: "MQHK"}}
+			got, _ := c.checkObjects(check, layout{})
+			if got.Verdict != test.want || (got.Verdict == platform.No) != (len(got.Grant) == 1) {
+				t.Errorf("%+v", got)
+			}
+		})
+	}
+	for name, reader := range map[string]fakeSystem{"no response": {}, "no table": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
+		c := &checker{ctx: t.Context(), querier: reader, user: profile{name: "MQHK"}}
+		if got, _ := c.checkObjects(check, layout{}); got.Verdict != platform.Unknown {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+func TestParseProfile(t *testing.T) {
+	for _, test := range []struct {
+		name, output string
+		want         profile
+		join         string
+	}{
+		{"plain", " Display User Profile\n User profile  . . . :   MQHK\n Special authority . :   *NONE\n Group profile . . . :   *NONE\n",
+			profile{name: "MQHK"}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
+		{"German", " Benutzerprofil . . . . . . :   MQHK\r\n Sonderberechtigung . . . . :   *SAVSYS\r\n                                *JOBCTL\r\n",
+			profile{name: "MQHK", special: []string{"*SAVSYS", "*JOBCTL"}}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
+		{"another group", " User profile  . . . :   MQHK\n Group profile . . . :   OPERATORS\n",
+			profile{name: "MQHK", hasOtherGroup: true}, "CHGUSRPRF USRPRF(MQHK) SUPGRPPRF(QMQMADM)"},
+		{"empty", "", profile{}, ""},
+	} {
+		got := parseProfile(test.output)
+		if got.name != test.want.name || !slices.Equal(got.special, test.want.special) || got.hasOtherGroup != test.want.hasOtherGroup {
+			t.Errorf("%s: %+v", test.name, got)
+		}
+		if test.join != "" && got.joinAdminsCommand() != test.join {
+			t.Errorf("%s: %s", test.name, got.joinAdminsCommand())
+		}
+	}
+}
+
+func FuzzParseProfile(f *testing.F) {
+	for _, seed := range []string{"", "User profile . . :   MQHK", ". :   *NONE\n. : X", "Group profile : \n"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, output string) {
+		p := parseProfile(output)
+		if strings.ContainsAny(p.name, " \n\t") {
+			t.Errorf("name %q contains white space", p.name)
 		}
 	})
 }
 
-// check checks as MQHK.
-func (h *housekeeper) check(needs platform.Needs) []platform.Checked {
-	h.t.Helper()
-	reader, err := h.user.Reader(h.t.Context(), h.target("ORDERS"))
-	h.must(err)
-	defer func() { h.must(reader.Close()) }()
-	rows, err := platform.Check(h.t.Context(), Driver{}, h.target("ORDERS"), reader, needs)
-	h.must(err)
-	return rows
-}
-
-// grants gives the commands that a check asks for, each once.
-func grants(rows []platform.Checked) []string {
-	all := map[string]bool{}
-	for _, row := range rows {
-		for _, text := range row.Grant {
-			all[text] = true
-		}
+// Only the oldest and newest receivers are tested, and the result says how many.
+func TestCheckManyReceivers(t *testing.T) {
+	facts := ibmi.JournalFacts{Journal: ibmi.Journal{Library: "QMX", Name: "AMQBJRN", Receivers: 1000}}
+	for range 1000 {
+		facts.Receivers = append(facts.Receivers, ibmi.Receiver{ID: recovery.SegmentID{Library: "QMX", Name: "AMQB000001"}})
 	}
-	return slices.Sorted(maps.Keys(all))
-}
-
-func notYes(rows []platform.Checked) []platform.Checked {
-	return slices.DeleteFunc(slices.Clone(rows), func(row platform.Checked) bool { return row.Verdict == platform.Yes })
-}
-
-// settle carries out what checks ask for until they ask for nothing.
-func (h *housekeeper) settle(needs platform.Needs) {
-	h.t.Helper()
-	for range 4 {
-		rows := h.check(needs)
-		asked := grants(rows)
-		if len(asked) == 0 {
-			if left := notYes(rows); len(left) > 0 {
-				h.t.Fatalf("not all is there, and nothing gives it: %+v", left)
-			}
-			return
-		}
-		h.officer(asked...)
-	}
-	h.t.Fatal("the checks never end to ask for something")
-}
-
-// take takes one authority of what MQHK was granted on an object.
-func (h *housekeeper) take(o object, words []string, word string) {
-	h.t.Helper()
-	if o.kind == "*CMD" && o.library == "QMQM" {
-		h.officer("CHGUSRPRF USRPRF(MQHK) GRPPRF(*NONE)")
-		return
-	}
-	none, err := grantObject(o, "MQHK", []string{"*EXCLUDE"})
-	if err == nil {
-		h.officer(strings.Replace(none, "AUT()", "AUT(*EXCLUDE)", 1)) // which is no word of the table
-		left := slices.DeleteFunc(expand(words), func(w string) bool { return w == word })
-		if len(left) > 0 {
-			none, err = grantObject(o, "MQHK", left)
-			h.officer(none)
-		}
-	}
-	h.must(err)
-}
-
-func expand(words []string) []string {
-	var all []string
-	for _, word := range words {
-		if word == "*USE" {
-			all = append(all, use...)
+	s := newLayout(mq.Target{Name: "X", Platform: mq.IBMi}, facts)
+	c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": ""}, user: profile{name: "MQHK"}}
+	for _, a := range s.objectChecks(nil, c.user) {
+		if a.object.kind != "*JRNRCV" {
 			continue
 		}
-		all = append(all, word)
-	}
-	return all
-}
-
-// vaulted are the needs of a use, with a place for save files.
-func vaulted(u platform.Use) platform.Needs {
-	return platform.Needs{Uses: []platform.Use{platform.ForPlan, u}, Stores: []connect.Store{vault}}
-}
-
-// place learns where the objects are.
-func (h *housekeeper) place() (s site) {
-	h.t.Helper()
-	h.on(func(e *sim.Estate) {
-		facts, err := ibmi.ReadJournal(h.t.Context(), e, h.target("ORDERS"))
-		h.must(err)
-		s = siteOf(h.target("ORDERS"), facts)
-	})
-	return s
-}
-
-// For every authority of the table and each use of it: when it is taken away,
-// what it is for fails, the check asks for exactly the grant that gives it back,
-// and when that was submitted the check is clean and it works.
-func TestEachAuthority(t *testing.T) {
-	for _, u := range platform.SegmentUses() {
-		t.Run(string(u), func(t *testing.T) {
-			t.Parallel()
-			h := newHousekeeper(t)
-			needs := vaulted(u)
-			h.settle(needs)
-			h.must(h.act(u))
-			h.settle(needs) // what was restored has nothing granted
-			for _, a := range h.place().authorities(needs.Stores, profile{name: "MQHK"}) {
-				words, _ := a.words(needs)
-				each := expand(a.needed[u])
-				if testing.Short() {
-					each = each[:min(1, len(each))]
-				}
-				for _, word := range each {
-					h.without(u, a, words, word)
-				}
-			}
-		})
-	}
-}
-
-// without is one row of the proof.
-func (h *housekeeper) without(u platform.Use, a authority, words []string, word string) {
-	h.t.Helper()
-	needs := vaulted(u)
-	name := fmt.Sprintf("%s: %s without %s", u, a.object, word)
-	h.take(a.object, words, word)
-	want := a.grant
-	if want == "" || a.object.kind == "*LIB" {
-		var err error
-		want, err = grantObject(a.object, "MQHK", words)
-		h.must(err)
-	}
-	before := h.check(needs)
-	if got := grants(before); !slices.Equal(got, []string{want}) {
-		h.t.Errorf("%s: the check asks for %q, want %q\n%+v", name, got, want, notYes(before))
-	}
-	if err := h.act(u); err == nil {
-		h.t.Errorf("%s: it works all the same", name)
-	}
-	h.officer(want)
-	if left := notYes(h.check(needs)); len(left) > 0 {
-		h.t.Errorf("%s: granted, and still %+v", name, left)
-	}
-	if err := h.act(u); err != nil {
-		h.t.Errorf("%s: granted, and still %v", name, err)
-	}
-	h.settle(needs)
-}
-
-// act does as MQHK what a use is.
-func (h *housekeeper) act(u platform.Use) error {
-	h.t.Helper()
-	switch u {
-	case platform.ForPlan:
-		return h.plan()
-	case platform.ForDelete:
-		h.officer("CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-		oldest := h.place().receivers[0]
-		return h.write(func(ctx context.Context, w connect.Writer) error {
-			_, _, err := w.Remove(ctx, connect.Removal{Segment: oldest, Unsaved: true})
-			return err
-		})
-	case platform.ForImages:
-		return h.write(func(ctx context.Context, w connect.Writer) error {
-			return errors.Join(h.do(ctx, w, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"),
-				h.do(ctx, w, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"))
-		})
-	case platform.ForSave:
-		oldest := h.place().receivers[0]
-		defer h.tidy(oldest)
-		return h.write(func(ctx context.Context, w connect.Writer) error {
-			content, err := w.Save(ctx, oldest, vault)
-			if err != nil {
-				return err
-			}
-			return content.Close()
-		})
-	default:
-		return h.restore()
-	}
-}
-
-// plan holds what MQHK learns against what is to be learned, and reads the
-// queues, which may be empty.
-func (h *housekeeper) plan() error {
-	codes := func(gate connect.Gate) string {
-		reader, err := gate.Reader(h.t.Context(), h.target("ORDERS"))
-		h.must(err)
-		defer func() { h.must(reader.Close()) }()
-		facts, err := ibmi.ReadJournal(h.t.Context(), reader, h.target("ORDERS"))
-		h.must(err)
-		text := fmt.Sprint(len(facts.Receivers), facts.Journal.Name)
-		for _, f := range facts.Inventory.Open {
-			text += " " + string(f.Code)
+		result, _ := c.checkObjects(a, s)
+		if len(result.Questions) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || a.object.name != "AMQB*" {
+			t.Errorf("%s %d queries: %+v", a.object, len(result.Questions), result.Detail)
 		}
-		return text
 	}
-	if got, want := codes(h.user), codes(h.gate); got != want {
-		return fmt.Errorf("MQHK learns %s, not %s", got, want)
-	}
-	reader, err := h.user.Reader(h.t.Context(), h.target("ORDERS"))
-	h.must(err)
-	for _, q := range []string{"QMORDERS/QMQMMSG", "QSYS/QSYSOPR"} {
-		_, failed := reader.Ask(h.t.Context(), mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DSPMSG MSGQ(" + q + ") OUTPUT(*PRINT)"})
-		err = errors.Join(err, failed)
-	}
-	return errors.Join(err, reader.Close())
 }
 
-// restore brings the oldest receiver back, which was saved and is gone.
-func (h *housekeeper) restore() error {
-	oldest := h.place().receivers[0]
-	defer h.tidy(oldest)
-	var content []byte
-	w, err := h.gate.Writer(h.t.Context(), h.target("ORDERS"), Driver{})
-	h.must(err)
-	saved, err := w.Save(h.t.Context(), oldest, vault)
-	h.must(err)
-	content, err = io.ReadAll(saved)
-	h.must(errors.Join(err, saved.Close()))
-	_, _, err = w.Remove(h.t.Context(), connect.Removal{Segment: oldest, Unsaved: true})
-	h.must(errors.Join(err, w.Close()))
-	failed := h.write(func(ctx context.Context, w connect.Writer) error {
-		_, err := w.Restore(ctx, recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content))
-		return err
-	})
-	if failed != nil { // it has to be there for the next time
-		w, err := h.gate.Writer(h.t.Context(), h.target("ORDERS"), Driver{})
-		h.must(err)
-		h.must(w.Discard(h.t.Context(), oldest, vault))
-		if _, err := w.Restore(h.t.Context(), recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content)); !errors.Is(err, connect.ErrExists) {
-			h.must(err)
+// *SAVSYS replaces the authorities for saving and restoring. A store in the queue manager
+// library shares that library's check.
+func TestObjectChecks(t *testing.T) {
+	s := layout{library: "QMX", journal: "AMQAJRN", receiverPrefix: "AMQA"}
+	required := func(checks []objectCheck, name string) map[platform.Use][]string {
+		for _, check := range checks {
+			if check.object.name == name {
+				return check.required
+			}
 		}
-		h.must(w.Close())
+		return nil
 	}
-	h.officer("GRTOBJAUT OBJ(QMORDERS/AMQA*) OBJTYPE(*JRNRCV) USER(MQHK) AUT(*OBJOPR *READ)")
-	return failed
+	plain, special := s.objectChecks(nil, profile{}), s.objectChecks(nil, profile{special: []string{"*SAVSYS"}})
+	if len(required(plain, "AMQA*")[platform.ForSave]) == 0 || len(required(special, "AMQA*")[platform.ForSave]) > 0 || required(plain, "QMQM") == nil || required(special, "QMQM") != nil {
+		t.Errorf("%v\n%v", plain, special)
+	}
+	if got := required(s.objectChecks([]connect.Store{{Kind: "savf", Library: "QMX"}}, profile{}), "QMX")[platform.ForSave]; !slices.Equal(got, []string{"*READ", "*ADD", "*EXECUTE"}) {
+		t.Errorf("the library needs %v to save in it", got)
+	}
 }
 
-// tidy takes away what a save that MQHK could not end has left.
-func (h *housekeeper) tidy(id recovery.SegmentID) {
-	w, err := h.gate.Writer(h.t.Context(), h.target("ORDERS"), Driver{})
-	h.must(err)
-	h.must(errors.Join(w.Discard(h.t.Context(), id, vault), w.Close()))
+// The union is commutative, idempotent and contains exactly the given authorities.
+func TestUnionAuthorities(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		lists := rapid.SliceOf(rapid.SampledFrom(append([]string{"*USE"}, authorityOrder...)))
+		a, b := lists.Draw(t, "a"), lists.Draw(t, "b")
+		got := unionAuthorities(a, b)
+		if !slices.Equal(got, unionAuthorities(b, a)) || !slices.Equal(got, unionAuthorities(got)) {
+			t.Fatalf("%v and %v give %v", a, b, got)
+		}
+		want := expandUse(append(slices.Clone(a), b...))
+		for _, authority := range authorityOrder {
+			if slices.Contains(want, authority) != slices.Contains(expandUse(got), authority) {
+				t.Fatalf("%v and %v give %v: %s", a, b, got, authority)
+			}
+		}
+	})
 }
 
-func (h *housekeeper) write(do func(context.Context, connect.Writer) error) error {
-	h.t.Helper()
-	w, err := h.user.Writer(h.t.Context(), h.target("ORDERS"), Driver{})
-	h.must(err)
-	return errors.Join(do(h.t.Context(), w), w.Close())
+func TestAuthorityCommandsRejectInvalidNames(t *testing.T) {
+	for _, o := range []object{{"QSYS", "X) DLTLIB(Y", "*LIB"}, {"A B", "X", "*JRN"}, {"", "X", "*JRN"}, {"X", "*", "*JRN"}} {
+		if text, err := chkobjCommand(o, []string{"*USE"}); err == nil {
+			t.Errorf("%v: %s", o, text)
+		}
+	}
+	if text, err := grantCommand(object{"A", "B", "*JRN"}, "X) SPCAUT(*ALLOBJ", []string{"*USE"}); err == nil {
+		t.Error(text)
+	}
 }
 
-func (h *housekeeper) do(ctx context.Context, w connect.Writer, text string) error {
-	_, _, err := w.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: text})
-	return err
+func TestCheckCanceled(t *testing.T) {
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := platform.Check(canceled, Driver{}, mq.Target{Name: "Q", Platform: mq.IBMi}, fakeSystem{}, platform.Needs{}); !errors.Is(err, context.Canceled) {
+		t.Errorf("error %v", err)
+	}
+}
+
+// Grants use a placeholder instead of an unprintable profile name.
+func TestCheckUnprintableProfile(t *testing.T) {
+	for output, want := range map[string]string{
+		"User profile . . . :   MQHK\n":                      "MQHK",
+		"User profile . . . :   MQ\x1bHK\n":                  "",
+		"User profile . . . :   MQ\x7fHK\nGroup . . :   X\n": "X", // the first printable value
+	} {
+		if got := parseProfile(output).name; got != want {
+			t.Errorf("%q: %q, want %q", output, got, want)
+		}
+	}
+	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
+	results, err := platform.Check(t.Context(), Driver{}, target, fakeSystem{"DSPUSRPRF": "User profile . . . :   MQ\x1bHK\n", "CHKOBJ": "CPF9802: Not authorized."}, platform.Needs{})
+	if err != nil || len(grants(results)) == 0 {
+		t.Fatalf("%v, %+v", err, results)
+	}
+	for _, grant := range grants(results) {
+		if strings.Contains(grant, "MQ\x1b") || strings.HasPrefix(grant, "GRTOBJAUT") && !strings.Contains(grant, "USER("+userPlaceholder+")") {
+			t.Errorf("%q", grant)
+		}
+	}
 }

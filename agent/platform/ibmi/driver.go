@@ -30,8 +30,8 @@ func (Driver) Info() platform.Info {
 }
 
 // Observe reads the queue manager's journal.
-func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	facts, err := ibmi.ReadJournal(ctx, asker, target)
+func (Driver) Observe(ctx context.Context, querier mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
+	facts, err := ibmi.ReadJournal(ctx, querier, target)
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
@@ -42,21 +42,21 @@ func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ p
 	}
 	for _, r := range facts.Receivers {
 		s.Segments[r.ID] = platform.SegmentInfo{
-			Facts:    store.Facts{Opened: stampText(r.Attach), Closed: stampText(r.Detach), First: numberText(r.First), Last: numberText(r.Last)},
+			Facts:    store.Facts{Opened: formatStamp(r.Attach), Closed: formatStamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
 			CopiedBy: r.CopiedBy,
 		}
 	}
 	return s, nil
 }
 
-func stampText(s mq.Stamp) string {
+func formatStamp(s mq.Stamp) string {
 	if s.IsZero() {
 		return ""
 	}
 	return s.String()
 }
 
-func numberText(n uint64) string {
+func formatSequence(n uint64) string {
 	if n == 0 {
 		return ""
 	}
@@ -81,9 +81,9 @@ func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([
 		if err != nil {
 			return nil, err
 		}
-		return []plugins.Command{s.Create, s.Save}, nil
+		return []plugins.Command{s.create, s.save}, nil
 	default:
-		return nil, fmt.Errorf("%s %s: there is no statement for it on %s", action.Kind, action.Object, mq.IBMi)
+		return nil, fmt.Errorf("%s %s: %s has no command for this action", action.Kind, action.Object, mq.IBMi)
 	}
 }
 
@@ -94,11 +94,11 @@ func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]plug
 	if err != nil {
 		return nil, fmt.Errorf("restoring receiver %s: %w", id, err)
 	}
-	return []plugins.Command{s.Create, s.Restore, s.Delete}, nil
+	return []plugins.Command{s.create, s.restore, s.delete}, nil
 }
 
 // Preflight tests the user profile, the queries of a plan and the object authorities.
-func (Driver) Preflight(ctx context.Context, asker mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
-	c := &checker{ctx: ctx, target: target, reader: asker, needs: needs}
+func (Driver) Preflight(ctx context.Context, querier mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
+	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs}
 	return c.run()
 }

@@ -20,38 +20,38 @@ import (
 func (Driver) CheckScope(target mq.Target, library string, c plugins.Command) error {
 	switch {
 	case c.QueueManager != target.Name:
-		return fmt.Errorf("it is for queue manager %q, not for %s", c.QueueManager, target.Name)
+		return fmt.Errorf("the command is for queue manager %q, not %s", c.QueueManager, target.Name)
 	case c.Language != mq.CL:
-		return errors.New("IBM i is changed by CL commands")
+		return errors.New("only CL commands can be sent to IBM i")
 	}
 	command, err := cl.Parse(c.Text)
 	if err != nil {
 		return err
 	}
-	a := aim{command, target.Name, library}
+	s := scopeCheck{command, target.Name, library}
 	switch command.Name {
 	case "RCDMQMIMG":
-		return a.manager("MQMNAME")
+		return s.checkQueueManager("MQMNAME")
 	case "CHGJRN":
-		return a.journal()
+		return s.checkJournal()
 	case "SAVOBJ":
-		return a.save()
+		return s.checkSave()
 	case "CRTSAVF":
-		return a.saveFile("FILE")
+		return s.checkSaveFile("FILE")
 	default:
-		return fmt.Errorf("it is not known what %s acts on", command.Name)
+		return fmt.Errorf("cannot determine which objects %s acts on", command.Name)
 	}
 }
 
-// aim is a command with what it may act on.
-type aim struct {
+// scopeCheck is a parsed command and the scope that it must stay within.
+type scopeCheck struct {
 	cl.Command
 	queueManager, library string
 }
 
-// values gives all that a keyword has, one by one.
-func (a aim) values(keyword string) []cl.Value {
-	value, given := a.Get(keyword)
+// values returns the values of a parameter.
+func (s scopeCheck) values(keyword string) []cl.Value {
+	value, given := s.Get(keyword)
 	switch {
 	case !given:
 		return nil
@@ -62,96 +62,92 @@ func (a aim) values(keyword string) []cl.Value {
 	}
 }
 
-// said gives KEYWORD(values) as it was written; without the keyword, that it
-// is not there.
-func (a aim) said(keyword string) string {
-	for _, param := range a.Params {
+// describe returns the command name and one of its parameters, for an error message.
+func (s scopeCheck) describe(keyword string) string {
+	for _, param := range s.Params {
 		if param.Keyword == keyword {
-			return cl.Command{Name: a.Name, Params: []cl.Param{param}}.String()
+			return cl.Command{Name: s.Name, Params: []cl.Param{param}}.String()
 		}
 	}
-	return a.Name + " without " + keyword
+	return s.Name + " without " + keyword
 }
 
-// manager wants the queue manager named: without a name, or with *DFT, it is
-// the system's default one.
-func (a aim) manager(keyword string) error {
-	name, _ := a.Get(keyword)
-	if named := name.Kind == cl.Word || name.Kind == cl.Text; !named || name.Text != a.queueManager {
-		return fmt.Errorf("%s does not name queue manager %s", a.said(keyword), a.queueManager)
+// checkQueueManager requires an explicit name. Without one, or with *DFT, the command
+// acts on the default queue manager.
+func (s scopeCheck) checkQueueManager(keyword string) error {
+	name, _ := s.Get(keyword)
+	if isName := name.Kind == cl.Word || name.Kind == cl.Text; !isName || name.Text != s.queueManager {
+		return fmt.Errorf("%s does not name queue manager %s", s.describe(keyword), s.queueManager)
 	}
 	return nil
 }
 
-// journal wants journal and receivers in the queue manager library.
-func (a aim) journal() error {
-	if err := a.known(); err != nil {
+// checkJournal requires the journal and its receivers to be in the queue manager library.
+func (s scopeCheck) checkJournal() error {
+	if err := s.requireLibrary(); err != nil {
 		return err
 	}
-	journals := a.values("JRN")
-	if len(journals) == 0 || !all(journals, a.inLibrary) {
-		return fmt.Errorf("%s is no journal of the library %s of queue manager %s", a.said("JRN"), a.library, a.queueManager)
+	journals := s.values("JRN")
+	if len(journals) == 0 || !allMatch(journals, s.inLibrary) {
+		return fmt.Errorf("%s is not a journal in library %s of queue manager %s", s.describe("JRN"), s.library, s.queueManager)
 	}
-	ours := func(v cl.Value) bool { return v.Is("*GEN") || v.Is("*SAME") || a.inLibrary(v) }
-	if !all(a.values("JRNRCV"), ours) {
-		return fmt.Errorf("%s is no receiver of the library %s of queue manager %s", a.said("JRNRCV"), a.library, a.queueManager)
+	isInScope := func(v cl.Value) bool { return v.Is("*GEN") || v.Is("*SAME") || s.inLibrary(v) }
+	if !allMatch(s.values("JRNRCV"), isInScope) {
+		return fmt.Errorf("%s is not a receiver in library %s of queue manager %s", s.describe("JRNRCV"), s.library, s.queueManager)
 	}
 	return nil
 }
 
-// save wants objects of the queue manager library saved, and of no other.
-func (a aim) save() error {
-	if err := a.known(); err != nil {
+// checkSave allows saving only from the queue manager library.
+func (s scopeCheck) checkSave() error {
+	if err := s.requireLibrary(); err != nil {
 		return err
 	}
-	libraries := a.values("LIB")
-	if len(libraries) == 0 || !all(libraries, func(v cl.Value) bool { return v.Kind == cl.Word && v.Text == a.library }) {
-		return fmt.Errorf("%s is not the library %s of queue manager %s", a.said("LIB"), a.library, a.queueManager)
+	libraries := s.values("LIB")
+	if len(libraries) == 0 || !allMatch(libraries, func(v cl.Value) bool { return v.Kind == cl.Word && v.Text == s.library }) {
+		return fmt.Errorf("%s is not the library %s of queue manager %s", s.describe("LIB"), s.library, s.queueManager)
 	}
-	if _, given := a.Get("SAVF"); !given {
+	if _, given := s.Get("SAVF"); !given {
 		return nil
 	}
-	return a.saveFile("SAVF")
+	return s.checkSaveFile("SAVF")
 }
 
-// saveFile keeps a save file out of the system's and MQ's libraries (QMQM1 is
-// the queue manager library of QM1), and off the names that are mqhk's own,
-// which may be deleted.
-func (a aim) saveFile(keyword string) error {
-	files := a.values(keyword)
+// checkSaveFile rejects save files in system and MQ libraries (QMQM1 is the library of
+// queue manager QM1), and names that mqhk reserves and may delete.
+func (s scopeCheck) checkSaveFile(keyword string) error {
+	files := s.values(keyword)
 	if len(files) != 1 {
-		return fmt.Errorf("%s does not name a save file", a.said(keyword))
+		return fmt.Errorf("%s does not name a save file", s.describe(keyword))
 	}
 	file, ok := files[0].Qualified()
 	switch {
 	case !ok || cl.CheckName(file.Library) != nil || cl.CheckName(file.Name) != nil:
-		return fmt.Errorf("%s does not name a save file with its library", a.said(keyword))
+		return fmt.Errorf("%s does not name a save file with its library", s.describe(keyword))
 	case strings.HasPrefix(file.Library, "QSYS") || strings.HasPrefix(file.Library, "QMQM"):
-		return fmt.Errorf("%s is in a library of the system or of MQ", a.said(keyword))
-	case ownSaveFile.MatchString(file.Name):
-		return fmt.Errorf("%s has a name that the copies of mqhk have", a.said(keyword))
+		return fmt.Errorf("%s is in a system or MQ library", s.describe(keyword))
+	case reservedSaveFileName.MatchString(file.Name):
+		return fmt.Errorf("%s uses a name that is reserved for mqhk's save files", s.describe(keyword))
 	}
 	return nil
 }
 
-// known refuses to compare with a library that is not known.
-func (a aim) known() error {
-	if a.library == "" {
-		return fmt.Errorf("%s: the library of queue manager %s is not known", a.Name, a.queueManager)
+func (s scopeCheck) requireLibrary() error {
+	if s.library == "" {
+		return fmt.Errorf("%s: the library of queue manager %s is not known", s.Name, s.queueManager)
 	}
 	return nil
 }
 
-// inLibrary tells whether a value is LIBRARY/NAME in the queue manager library.
-func (a aim) inLibrary(v cl.Value) bool {
+// inLibrary reports whether v is LIBRARY/NAME in the queue manager library.
+func (s scopeCheck) inLibrary(v cl.Value) bool {
 	q, ok := v.Qualified()
-	return ok && q.Library == a.library && cl.CheckName(q.Name) == nil
+	return ok && q.Library == s.library && cl.CheckName(q.Name) == nil
 }
 
-// all tells whether every value is fit.
-func all(values []cl.Value, fit func(cl.Value) bool) bool {
+func allMatch(values []cl.Value, matches func(cl.Value) bool) bool {
 	for _, v := range values {
-		if !fit(v) {
+		if !matches(v) {
 			return false
 		}
 	}

@@ -13,28 +13,28 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-func TestScope(t *testing.T) {
+func TestCheckScope(t *testing.T) {
 	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	tests := []struct {
 		text string
-		want string // part of the error; empty: it is aimed
+		want string // part of the error; empty if the command is in scope
 	}{
 		{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", ""},
 		{"qsys/chgjrn jrn(qmorders/amqajrn) jrnrcv(*gen)", ""},
 		{`CHGJRN JRN("QMORDERS"/AMQAJRN) JRNRCV(*GEN)`, ""},
 		{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(QMORDERS/AMQA000009)", ""},
 		{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*SAME) TEXT('QMPAY/AMQAJRN')", ""},
-		{"CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)", "CHGJRN JRN(QMPAY/AMQAJRN) is no journal of the library QMORDERS of queue manager ORDERS"},
-		{"CHGJRN JRN(QMORDERS/AMQAJRN QMPAY/AMQAJRN) JRNRCV(*GEN)", "is no journal"},
-		{"CHGJRN JRN(AMQAJRN) JRNRCV(*GEN)", "is no journal"},
-		{"CHGJRN JRN(*LIBL/AMQAJRN) JRNRCV(*GEN)", "is no journal"},
-		{"CHGJRN JRN(*CURLIB/AMQAJRN) JRNRCV(*GEN)", "is no journal"},
-		{"CHGJRN JRN('QMORDERS/AMQAJRN') JRNRCV(*GEN)", "is no journal"},
-		{"CHGJRN JRN(QMORDERS/*ALL) JRNRCV(*GEN)", "is no journal"},
-		{"CHGJRN JRN() JRNRCV(*GEN)", "is no journal"},
-		{"CHGJRN JRNRCV(*GEN)", "CHGJRN without JRN is no journal"},
-		{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(QMPAY/AMQA000009)", "JRNRCV(QMPAY/AMQA000009) is no receiver"},
-		{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN QMPAY/AMQA000009)", "is no receiver"},
+		{"CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)", "CHGJRN JRN(QMPAY/AMQAJRN) is not a journal in library QMORDERS of queue manager ORDERS"},
+		{"CHGJRN JRN(QMORDERS/AMQAJRN QMPAY/AMQAJRN) JRNRCV(*GEN)", "is not a journal"},
+		{"CHGJRN JRN(AMQAJRN) JRNRCV(*GEN)", "is not a journal"},
+		{"CHGJRN JRN(*LIBL/AMQAJRN) JRNRCV(*GEN)", "is not a journal"},
+		{"CHGJRN JRN(*CURLIB/AMQAJRN) JRNRCV(*GEN)", "is not a journal"},
+		{"CHGJRN JRN('QMORDERS/AMQAJRN') JRNRCV(*GEN)", "is not a journal"},
+		{"CHGJRN JRN(QMORDERS/*ALL) JRNRCV(*GEN)", "is not a journal"},
+		{"CHGJRN JRN() JRNRCV(*GEN)", "is not a journal"},
+		{"CHGJRN JRNRCV(*GEN)", "CHGJRN without JRN is not a journal"},
+		{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(QMPAY/AMQA000009)", "JRNRCV(QMPAY/AMQA000009) is not a receiver"},
+		{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN QMPAY/AMQA000009)", "is not a receiver"},
 
 		{"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)", ""},
 		{"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME('ORDERS')", ""},
@@ -50,22 +50,22 @@ func TestScope(t *testing.T) {
 		{"SAVOBJ OBJ(*ALL) LIB(QMORDERS PAYROLL) DEV(*SAVF) SAVF(QGPL/NIGHT)", "is not the library"},
 		{"SAVOBJ OBJ(*ALL) LIB(*ALL) DEV(TAP01)", "is not the library"},
 		{"SAVOBJ OBJ(*ALL) DEV(TAP01)", "SAVOBJ without LIB is not"},
-		{"SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QSYS/NIGHT)", "in a library of the system or of MQ"},
+		{"SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QSYS/NIGHT)", "in a system or MQ library"},
 		{"SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(NIGHT)", "with its library"},
 
 		{"CRTSAVF FILE(QGPL/NIGHT) TEXT('x')", ""},
-		{"CRTSAVF FILE(QSYS/NIGHT)", "in a library of the system or of MQ"},
-		{"CRTSAVF FILE(QSYS2/NIGHT)", "in a library of the system or of MQ"},
-		{"CRTSAVF FILE(QMQM/NIGHT)", "in a library of the system or of MQ"},
-		{"CRTSAVF FILE(QMQM1/NIGHT)", "in a library of the system or of MQ"},
+		{"CRTSAVF FILE(QSYS/NIGHT)", "in a system or MQ library"},
+		{"CRTSAVF FILE(QSYS2/NIGHT)", "in a system or MQ library"},
+		{"CRTSAVF FILE(QMQM/NIGHT)", "in a system or MQ library"},
+		{"CRTSAVF FILE(QMQM1/NIGHT)", "in a system or MQ library"},
 		{"CRTSAVF FILE(*CURLIB/NIGHT)", "with its library"},
 		{"CRTSAVF FILE(NIGHT)", "with its library"},
 		{"CRTSAVF FILE(QGPL/A QGPL/B)", "does not name a save file"},
-		{"CRTSAVF FILE(QGPL/MQHKNK6WOS)", "a name that the copies of mqhk have"},
+		{"CRTSAVF FILE(QGPL/MQHKNK6WOS)", "reserved for mqhk's save files"},
 		{"CRTSAVF FILE(QGPL/MQHKNK6WO1)", ""},
 		{"CRTSAVF", "CRTSAVF without FILE does not name a save file"},
 
-		{"DLTLIB LIB(QMORDERS)", "it is not known what DLTLIB acts on"},
+		{"DLTLIB LIB(QMORDERS)", "cannot determine which objects DLTLIB acts on"},
 		{"CHGJRN JRN(QMORDERS", "bracket"},
 	}
 	for _, test := range tests {
@@ -76,9 +76,7 @@ func TestScope(t *testing.T) {
 	}
 }
 
-// What the text says is not all: whom it is for, in which language, and what
-// is known of the target count too.
-func TestScopeAt(t *testing.T) {
+func TestCheckScopeTargetAndLibrary(t *testing.T) {
 	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	attach, record := "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)"
 	for _, test := range []struct {
@@ -88,8 +86,8 @@ func TestScopeAt(t *testing.T) {
 		command plugins.Command
 		want    string
 	}{
-		{"for another", orders, "QMORDERS", command("PAY", attach), `queue manager "PAY"`},
-		{"no CL", orders, "QMORDERS", plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: attach}, "CL commands"},
+		{"other queue manager", orders, "QMORDERS", command("PAY", attach), `queue manager "PAY"`},
+		{"not CL", orders, "QMORDERS", plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: attach}, "CL commands"},
 		{"library not known", orders, "", command("ORDERS", attach), "library of queue manager ORDERS is not known"},
 		{"library not known, save", orders, "", command("ORDERS", "SAVOBJ OBJ(A) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/A)"), "is not known"},
 		{"library not needed", orders, "", command("ORDERS", record), ""},
@@ -101,10 +99,9 @@ func TestScopeAt(t *testing.T) {
 	}
 }
 
-// Where no library is configured the writer asks the system, and sends what is
-// aimed there; where the system does not tell, nothing is sent.
-func TestLibraryIsAsked(t *testing.T) {
-	s := newStation(t, "ORDERS", "PAY")
+// Without a configured library the gate looks it up. If that fails, nothing is sent.
+func TestLibraryLookup(t *testing.T) {
+	s := newFixture(t, "ORDERS", "PAY")
 	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	w, err := s.gate.Writer(t.Context(), target, Driver{})
 	s.must(err)
@@ -119,10 +116,10 @@ func TestLibraryIsAsked(t *testing.T) {
 		t.Errorf("receivers %s, %s", s.receivers("PAY"), s.receivers("ORDERS"))
 	}
 
-	silent, err := transcript.Parse("t", strings.NewReader(">>> QMGR ORDERS ibmi\n"), nil)
+	empty, err := transcript.Parse("t", strings.NewReader(">>> QMGR ORDERS ibmi\n"), nil)
 	s.must(err)
 	sent := 0
-	gate := connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": counted{replay.Dial(silent), &sent}})
+	gate := connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": countingDialer{replay.Dial(empty), &sent}})
 	w, err = gate.Writer(t.Context(), target, Driver{})
 	s.must(err)
 	_, state, err := w.Do(t.Context(), command("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"))
@@ -131,25 +128,27 @@ func TestLibraryIsAsked(t *testing.T) {
 	}
 }
 
-// counted is a connection whose writer counts what it is told.
-type counted struct {
+// countingDialer counts the commands sent through its writers.
+type countingDialer struct {
 	connect.Dialer
 	sent *int
 }
 
-func (c counted) Writer(context.Context) (connect.Writer, error) { return counter{sent: c.sent}, nil }
+func (c countingDialer) Writer(context.Context) (connect.Writer, error) {
+	return countingWriter{sent: c.sent}, nil
+}
 
-type counter struct {
+type countingWriter struct {
 	connect.Writer
 	sent *int
 }
 
-func (c counter) Do(context.Context, plugins.Command) (mq.Answer, plugins.State, error) {
+func (c countingWriter) Do(context.Context, plugins.Command) (mq.Answer, plugins.State, error) {
 	*c.sent++
 	return mq.Answer{}, plugins.Done, nil
 }
 
-// No text is aimed at two queue managers, but for one that makes a save file.
+// Only CRTSAVF can be in scope for two queue managers.
 func FuzzScope(f *testing.F) {
 	for _, seed := range []string{
 		"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "CHGJRN JRN((QMORDERS/AMQAJRN)) JRNRCV(*GEN QMORDERS/X)",
@@ -162,7 +161,7 @@ func FuzzScope(f *testing.F) {
 		orders := Driver{}.CheckScope(mq.Target{Name: "ORDERS", Platform: mq.IBMi}, "QMORDERS", command("ORDERS", text))
 		pay := Driver{}.CheckScope(mq.Target{Name: "PAY", Platform: mq.IBMi}, "QMPAY", command("PAY", text))
 		if orders == nil && pay == nil && !strings.Contains(strings.ToUpper(text), "CRTSAVF") {
-			t.Errorf("%q is aimed at both", text)
+			t.Errorf("%q is in scope for both", text)
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
@@ -39,7 +40,7 @@ func (d dialer) LocalLogPath(string) string { return d.transport.LocalDir() }
 type writer struct {
 	job    connect.CLJob
 	sem    *semaphore.Weighted // serializes use of job
-	logDir string              // for [connect.Content.Log]
+	logDir string              // for [connect.Content.LocalPath]
 }
 
 func newWriter(job connect.CLJob, logDir string) *writer {
@@ -49,23 +50,22 @@ func newWriter(job connect.CLJob, logDir string) *writer {
 // Close ends the job.
 func (w *writer) Close() error { return w.job.Close() }
 
-// Do sends one command, which the gate has seen. Changes of MQ are CL commands
-// too: another language is *mq.Refused.
+// Do sends a CL command that the gate has checked.
 func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
 	if c.Language != mq.CL {
-		return connect.Refuse(c, "IBM i is changed by CL commands")
+		return connect.Refuse(c, "only CL commands can be sent to IBM i")
 	}
-	return w.once(ctx, c, w.job.Run)
+	return w.send(ctx, c, w.job.Run)
 }
 
-// Remove sends DLTJRNRCV. A receiver that was never saved, and may not go so,
-// has the job wait for a reply (CPA7025) until it is ended (case 6).
+// Remove sends DLTJRNRCV. For a receiver that was never saved, unless r.Unsaved is set,
+// the job waits for a reply to CPA7025 until it times out.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
 	c, err := deleteReceiver(r.Segment, r.Unsaved)
 	if err != nil {
 		return mq.Answer{}, plugins.Failed, err
 	}
-	return w.once(ctx, c, w.job.RunUnforced)
+	return w.send(ctx, c, w.job.RunUnforced)
 }
 
 // Migrate fails: only z/OS migrates segments.
@@ -73,33 +73,31 @@ func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Answer, p
 	return mq.Answer{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
-// MarkArchived fails: a queue manager on IBM i waits for no such word
-// (SET LOG is not valid there).
+// MarkArchived fails: SET LOG is not valid on IBM i.
 func (w *writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
-	return mq.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: a queue manager on IBM i does not wait for that", id)
+	return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived: not supported on IBM i", id)
 }
 
-// Force waits until the system has made durable what it deleted.
+// Force waits until earlier deletions are durable.
 func (w *writer) Force(ctx context.Context) error {
-	if err := w.begin(ctx); err != nil {
+	if err := w.lock(ctx); err != nil {
 		return err
 	}
 	defer w.sem.Release(1)
 	return w.job.Force(ctx)
 }
 
-// once sends one command when it is its turn.
-func (w *writer) once(ctx context.Context, c plugins.Command, send func(context.Context, plugins.Command) (mq.Answer, error)) (mq.Answer, plugins.State, error) {
-	if err := w.begin(ctx); err != nil {
+func (w *writer) send(ctx context.Context, c plugins.Command, run func(context.Context, plugins.Command) (mq.Answer, error)) (mq.Answer, plugins.State, error) {
+	if err := w.lock(ctx); err != nil {
 		return mq.Answer{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer w.sem.Release(1)
-	answer, err := send(ctx, c)
-	return answer, connect.Outcome(err), err
+	response, err := run(ctx, c)
+	return response, connect.Outcome(err), err
 }
 
-// begin waits until nothing else is under way.
-func (w *writer) begin(ctx context.Context) error {
+// lock waits for exclusive use of the job.
+func (w *writer) lock(ctx context.Context) error {
 	if err := w.sem.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("%w: %w", connect.ErrNotSent, err)
 	}
@@ -111,4 +109,19 @@ func (w *writer) begin(ctx context.Context) error {
 func isRejectedWith(err error, ids ...string) bool {
 	var message *connect.MessageError
 	return errors.As(err, &message) && connect.Outcome(err) == plugins.Failed && slices.Contains(ids, message.ID)
+}
+
+// deleteReceiver returns a DLTJRNRCV that keeps all the system's checks. If unsaved is
+// set it suppresses inquiry CPA7025, for which the job would otherwise wait indefinitely.
+func deleteReceiver(id recovery.SegmentID, unsaved bool) (plugins.Command, error) {
+	var options []cl.DeleteOption
+	if unsaved {
+		options = append(options, cl.IgnoreInquiry)
+	}
+	command, err := cl.DeleteReceiver(id.Library, id.Name, options...)
+	return newCommand(id, command), err
+}
+
+func newCommand(id recovery.SegmentID, command cl.Command) plugins.Command {
+	return plugins.Command{Language: mq.CL, QueueManager: id.QueueManager, Text: command.String()}
 }

@@ -13,157 +13,148 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// What is wrong with a restore, to be told by errors.Is. The *[MessageError]
-// that the system sent is in the error too.
+// Restore errors. They are joined with the system's [connect.MessageError].
 var (
-	// errContent says that the content is no save file, or one that does not
-	// hold the receiver (CPF3782, CPF3770, CPF3707).
-	errContent = errors.New("the copy is no save file that holds the receiver")
-	// errLibrary says that the receiver can't be restored to that library
-	// (CPF707F).
-	errLibrary = errors.New("the receiver does not belong to that library")
+	errInvalidCopy  = errors.New("the copy is not a save file that contains the receiver")
+	errWrongLibrary = errors.New("the receiver does not belong to that library")
 )
 
-// tidying is how long a save file may take to go that is no longer needed. It
-// goes also when whoever wanted it has no time left.
-const tidying = time.Minute
+// cleanupTimeout limits the deletion of a save file, which is attempted even after the
+// caller's context has ended.
+const cleanupTimeout = time.Minute
 
-// Save makes a save file, saves the receiver to it and reads it. The save file
-// goes when the content is closed, and when the save fails.
+// Save saves the receiver to a new save file and opens that. The save file is deleted
+// when the content is closed or the save fails.
 func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
 	s, err := saveFileFor(id, store)
 	if err != nil {
 		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, err)
 	}
-	if err := w.begin(ctx); err != nil {
+	if err := w.lock(ctx); err != nil {
 		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, err)
 	}
 	defer w.sem.Release(1)
-	if _, err := w.create(ctx, s); err != nil {
-		return connect.Content{}, fmt.Errorf("saving receiver %s: making its save file: %w", id, err)
+	if _, err := w.createSaveFile(ctx, s); err != nil {
+		return connect.Content{}, fmt.Errorf("saving receiver %s: creating the save file: %w", id, err)
 	}
-	content, err := w.saved(ctx, s)
+	content, err := w.saveAndOpen(ctx, s)
 	if err != nil {
-		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, errors.Join(err, w.tidy(ctx, s)))
+		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, errors.Join(err, w.deleteSaveFile(ctx, s)))
 	}
 	return content, nil
 }
 
-// create makes the save file. One that is there (CPF7010) is what a killed run
-// has left, since nobody else gives such names: it goes first.
-func (w *writer) create(ctx context.Context, s SaveFile) (mq.Answer, error) {
-	answer, err := w.job.Run(ctx, s.Create)
+// createSaveFile creates s. If it already exists (CPF7010) it is replaced: the name is
+// reserved, so it is a leftover of an interrupted run.
+func (w *writer) createSaveFile(ctx context.Context, s saveFile) (mq.Answer, error) {
+	response, err := w.job.Run(ctx, s.create)
 	if !isRejectedWith(err, "CPF7010") {
-		return answer, err
+		return response, err
 	}
-	if err := w.tidy(ctx, s); err != nil {
-		return answer, fmt.Errorf("an earlier run has left it: %w", err)
+	if err := w.deleteSaveFile(ctx, s); err != nil {
+		return response, fmt.Errorf("removing the leftover of an earlier run: %w", err)
 	}
-	return w.job.Run(ctx, s.Create)
+	return w.job.Run(ctx, s.create)
 }
 
-// saved fills the save file and opens it.
-func (w *writer) saved(ctx context.Context, s SaveFile) (connect.Content, error) {
-	if _, err := w.job.Run(ctx, s.Save); err != nil {
+func (w *writer) saveAndOpen(ctx context.Context, s saveFile) (connect.Content, error) {
+	if _, err := w.job.Run(ctx, s.save); err != nil {
 		return connect.Content{}, err
 	}
-	from, bytes, err := w.job.ReadSaveFile(ctx, s.Delete.QueueManager, s.file)
+	source, size, err := w.job.ReadSaveFile(ctx, s.delete.QueueManager, s.name)
 	if err != nil {
-		return connect.Content{}, fmt.Errorf("reading save file %s: %w", s.file, err)
+		return connect.Content{}, fmt.Errorf("reading save file %s: %w", s.name, err)
 	}
-	closing := &fetched{ReadCloser: from, done: func() error {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidying)
+	reader := &saveFileReader{ReadCloser: source, cleanup: func() error {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()
-		if err := w.begin(ctx); err != nil {
+		if err := w.lock(ctx); err != nil {
 			return err
 		}
 		defer w.sem.Release(1)
-		return w.tidy(ctx, s)
+		return w.deleteSaveFile(ctx, s)
 	}}
-	return connect.Content{ReadCloser: closing, Bytes: bytes, SaveFile: true, Origin: s.file.String(), Log: w.logDir}, nil
+	return connect.Content{ReadCloser: reader, Bytes: size, SaveFile: true, Origin: s.name.String(), Log: w.logDir}, nil
 }
 
-// fetched is a save file that is read, and goes when that is over.
-type fetched struct {
+// saveFileReader deletes its save file when it is closed.
+type saveFileReader struct {
 	io.ReadCloser
-	done   func() error
-	closed sync.Once
+	cleanup func() error
+	once    sync.Once
 }
 
-// Close closes the file and takes it away, once.
-func (f *fetched) Close() (err error) {
-	f.closed.Do(func() { err = errors.Join(f.ReadCloser.Close(), f.done()) })
+func (f *saveFileReader) Close() (err error) {
+	f.once.Do(func() { err = errors.Join(f.ReadCloser.Close(), f.cleanup()) })
 	return err
 }
 
-// tidy takes the save file away, even if the context has ended. That it is not
-// there is no error.
-func (w *writer) tidy(ctx context.Context, s SaveFile) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), tidying)
+// deleteSaveFile deletes s if it exists, even if ctx has ended.
+func (w *writer) deleteSaveFile(ctx context.Context, s saveFile) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	if _, err := w.job.Run(ctx, s.Delete); err != nil && !isRejectedWith(err, "CPF2105") {
-		return fmt.Errorf("taking save file %s away: %w", s.file, err)
+	if _, err := w.job.Run(ctx, s.delete); err != nil && !isRejectedWith(err, "CPF2105") {
+		return fmt.Errorf("deleting save file %s: %w", s.name, err)
 	}
 	return nil
 }
 
-// Discard deletes the save file of a Save that was cut short. A store for which
-// there are no save files has left none.
+// Discard deletes the save file of an interrupted Save or Restore. It does nothing for a
+// store that uses no save files.
 func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, store connect.Store) error {
 	s, err := saveFileFor(id, store)
 	if errors.Is(err, connect.ErrNoLibrary) || errors.Is(err, connect.ErrExternalStore) {
 		return nil
 	}
 	if err == nil {
-		err = w.begin(ctx)
+		err = w.lock(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("discarding the save file of receiver %s: %w", id, err)
 	}
 	defer w.sem.Release(1)
-	return w.tidy(ctx, s)
+	return w.deleteSaveFile(ctx, s)
 }
 
-// Restore sends the copy into a save file and restores the receiver from it.
-// Of several the newest goes first: it joins the chain, and the one before it
-// then joins there (reference, IBM i 5). The answer is that of RSTOBJ.
+// Restore uploads the copy to a save file, restores the receiver from it and returns the
+// messages of RSTOBJ. Restore several receivers newest first, so that each can be linked
+// to its successor in the chain.
 func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connect.Store, content io.Reader) (mq.Answer, error) {
 	s, err := saveFileFor(copied.Segment, store)
 	if err == nil {
-		err = w.begin(ctx)
+		err = w.lock(ctx)
 	}
 	if err != nil {
 		return mq.Answer{}, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
 	}
 	defer w.sem.Release(1)
-	if answer, err := w.create(ctx, s); err != nil {
-		return answer, fmt.Errorf("restoring receiver %s: making its save file: %w", copied.Segment, err)
+	if response, err := w.createSaveFile(ctx, s); err != nil {
+		return response, fmt.Errorf("restoring receiver %s: creating the save file: %w", copied.Segment, err)
 	}
-	answer, err := w.restored(ctx, s, content)
-	if err = errors.Join(err, w.tidy(ctx, s)); err != nil {
-		return answer, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
+	response, err := w.uploadAndRestore(ctx, s, content)
+	if err = errors.Join(err, w.deleteSaveFile(ctx, s)); err != nil {
+		return response, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
 	}
-	return answer, nil
+	return response, nil
 }
 
-// restored fills the save file from the copy, and the library from the file.
-func (w *writer) restored(ctx context.Context, s SaveFile, content io.Reader) (mq.Answer, error) {
-	if err := w.job.WriteSaveFile(ctx, s.Restore.QueueManager, s.file, content); err != nil {
-		return mq.Answer{}, fmt.Errorf("sending the copy into save file %s: %w", s.file, err)
+func (w *writer) uploadAndRestore(ctx context.Context, s saveFile, content io.Reader) (mq.Answer, error) {
+	if err := w.job.WriteSaveFile(ctx, s.restore.QueueManager, s.name, content); err != nil {
+		return mq.Answer{}, fmt.Errorf("writing the copy to save file %s: %w", s.name, err)
 	}
-	answer, err := w.job.Run(ctx, s.Restore)
+	response, err := w.job.Run(ctx, s.restore)
 	switch {
 	case isRejectedWith(err, "CPF3773"):
-		return answer, fmt.Errorf("%w: %w", connect.ErrExists, err)
+		return response, fmt.Errorf("%w: %w", connect.ErrExists, err)
 	case isRejectedWith(err, "CPF3782", "CPF3770", "CPF3707"):
-		return answer, fmt.Errorf("%w: %w", errContent, err)
+		return response, fmt.Errorf("%w: %w", errInvalidCopy, err)
 	case isRejectedWith(err, "CPF707F"):
-		return answer, fmt.Errorf("%w: %w", errLibrary, err)
+		return response, fmt.Errorf("%w: %w", errWrongLibrary, err)
 	case err != nil:
-		return answer, err
+		return response, err
 	}
-	if err := w.job.AssociateReceivers(ctx, s.Restore.QueueManager); err != nil {
-		return answer, fmt.Errorf("it is on the system, and was not associated with its journal: %w", err)
+	if err := w.job.AssociateReceivers(ctx, s.restore.QueueManager); err != nil {
+		return response, fmt.Errorf("the receiver was restored but not associated with its journal: %w", err)
 	}
-	return answer, nil
+	return response, nil
 }

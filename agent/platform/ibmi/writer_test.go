@@ -19,11 +19,10 @@ func command(name, text string) plugins.Command {
 	return plugins.Command{Language: mq.CL, QueueManager: name, Text: text}
 }
 
-// A release is refused however it is wrapped, and so are commands that only a
-// person gives, questions, and what nobody can read. Nothing is sent: no byte
-// of the estate is another.
+// Do refuses releases in any disguise, operator-only commands, queries and unparsable
+// text, and leaves the estate unchanged.
 func TestOnlyChangesAreSent(t *testing.T) {
-	s := newStation(t, "ORDERS", "PAY")
+	s := newFixture(t, "ORDERS", "PAY")
 	w := s.writer("ORDERS")
 	texts := []string{
 		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG)",
@@ -56,7 +55,7 @@ func TestOnlyChangesAreSent(t *testing.T) {
 		"",
 	}
 	commands := []plugins.Command{
-		command("PAY", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"), // another target's
+		command("PAY", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"), // another target
 		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "ALTER QMGR LOGGEREV(ENABLED)"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.QCMDEXC COMMAND='DLTJRNRCV'"},
 		{Language: "", QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)"},
@@ -66,63 +65,62 @@ func TestOnlyChangesAreSent(t *testing.T) {
 	}
 	before := s.digest()
 	for _, c := range commands {
-		answer, state, err := w.Do(t.Context(), c)
-		if !errors.As(err, new(*mq.Refused)) || state != plugins.Failed || len(answer.Body) > 0 {
-			t.Errorf("%s %q: state %s, error %v, answer %q", c.Language, c.Text, state, err, answer.Body)
+		response, state, err := w.Do(t.Context(), c)
+		if !errors.As(err, new(*mq.Refused)) || state != plugins.Failed || len(response.Body) > 0 {
+			t.Errorf("%s %q: state %s, error %v, answer %q", c.Language, c.Text, state, err, response.Body)
 		}
 	}
 	if s.digest() != before {
-		t.Error("the estate is another")
+		t.Error("the estate changed")
 	}
 }
 
-// Segments of other targets don't get to the connection either.
-func TestOnlyItsOwnSegments(t *testing.T) {
-	s := newStation(t, "ORDERS", "PAY")
+func TestSegmentsOfOtherTargetsAreRefused(t *testing.T) {
+	s := newFixture(t, "ORDERS", "PAY")
 	w := s.writer("ORDERS")
 	before := s.digest()
-	_, state, removed := w.Remove(t.Context(), connect.Removal{Segment: rcv("PAY", 0), Unsaved: true})
-	_, saved := w.Save(t.Context(), rcv("PAY", 0), vault)
-	_, restored := w.Restore(t.Context(), recovery.Copy{Segment: rcv("PAY", 0)}, vault, strings.NewReader(""))
-	for what, err := range map[string]error{
-		"remove": removed, "save": saved, "restore": restored, "discard": w.Discard(t.Context(), rcv("PAY", 0), vault),
+	_, state, removeErr := w.Remove(t.Context(), connect.Removal{Segment: receiverID("PAY", 0), Unsaved: true})
+	_, saveErr := w.Save(t.Context(), receiverID("PAY", 0), vault)
+	_, restoreErr := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("PAY", 0)}, vault, strings.NewReader(""))
+	for operation, err := range map[string]error{
+		"remove": removeErr, "save": saveErr, "restore": restoreErr, "discard": w.Discard(t.Context(), receiverID("PAY", 0), vault),
 	} {
 		if !errors.Is(err, connect.ErrOtherTarget) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: %v", operation, err)
 		}
 	}
 	if state != plugins.Failed || s.digest() != before {
-		t.Errorf("state %s, or the estate is another", state)
+		t.Errorf("state %s, or the estate changed", state)
 	}
 }
 
 func TestDo(t *testing.T) {
-	s := newStation(t, "ORDERS")
+	s := newFixture(t, "ORDERS")
 	w := s.writer("ORDERS")
-	ended, cancel := context.WithCancel(t.Context())
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	tests := []struct {
 		name, text string
 		ctx        context.Context
 		want       plugins.State
-		told       string // part of the answer or of the error
+		wantText   string // part of the response or of the error
 	}{
 		{"done", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", t.Context(), plugins.Done, "CPC7013"},
 		{"refused", "CHGJRN JRN(QMORDERS/NONE) JRNRCV(*GEN)", t.Context(), plugins.Failed, "CPF9801"},
-		{"no time", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", ended, plugins.Failed, "it was not sent"},
+		{"canceled", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", canceled, plugins.Failed, "not sent"},
 	}
 	for _, test := range tests {
-		answer, state, err := w.Do(test.ctx, command("ORDERS", test.text))
-		told := string(answer.Body)
+		response, state, err := w.Do(test.ctx, command("ORDERS", test.text))
+		text := string(response.Body)
 		if err != nil {
-			told += err.Error()
+			text += err.Error()
 		}
-		if state != test.want || (err == nil) != (state == plugins.Done) || !strings.Contains(told, test.told) {
-			t.Errorf("%s: state %s, error %v, answer %q", test.name, state, err, answer.Body)
+		if state != test.want || (err == nil) != (state == plugins.Done) || !strings.Contains(text, test.wantText) {
+			t.Errorf("%s: state %s, error %v, answer %q", test.name, state, err, response.Body)
 		}
 		var message *connect.MessageError
-		if errors.As(err, &message) && (message.ID != "CPF9801" || !strings.Contains(string(answer.Body), "CPF9801: ")) {
-			t.Errorf("%s: %+v, answer %q", test.name, message, answer.Body)
+		if errors.As(err, &message) && (message.ID != "CPF9801" || !strings.Contains(string(response.Body), "CPF9801: ")) {
+			t.Errorf("%s: %+v, answer %q", test.name, message, response.Body)
 		}
 	}
 	if got := s.receivers("ORDERS"); got != "0O 1O 2O 3O 4A" {
@@ -130,11 +128,11 @@ func TestDo(t *testing.T) {
 	}
 }
 
-// An error that is not the system's leaves open what was done.
+// After an error that is not a system message, the outcome is unknown.
 func TestDiskFull(t *testing.T) {
-	s := newStation(t, "ORDERS")
-	s.on(func(e *sim.Estate) {
-		s.cl(e, "ORDERS", "CRTSAVF FILE(MQVAULT/X)")
+	s := newFixture(t, "ORDERS")
+	s.withEstate(func(e *sim.Estate) {
+		s.runCL(e, "ORDERS", "CRTSAVF FILE(MQVAULT/X)")
 		if _, err := e.Fault(t.Context(), "ORDERS", "asp", "1"); err != nil {
 			t.Fatal(err)
 		}
@@ -144,24 +142,24 @@ func TestDiskFull(t *testing.T) {
 	if state != plugins.Unknown || err == nil || errors.As(err, new(*connect.MessageError)) {
 		t.Errorf("state %s, error %v", state, err)
 	}
-	if _, err := w.Save(t.Context(), rcv("ORDERS", 0), vault); err == nil {
-		t.Error("it was saved without room")
+	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); err == nil {
+		t.Error("the save succeeded on a full disk")
 	}
-	if got := s.files("MQVAULT"); got != "X.SAVF" {
+	if got := s.saveFiles("MQVAULT"); got != "X.SAVF" {
 		t.Errorf("save files %s", got)
 	}
 }
 
 func TestClosedWriter(t *testing.T) {
-	s := newStation(t, "ORDERS")
+	s := newFixture(t, "ORDERS")
 	w, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{})
 	s.must(err)
 	s.must(w.Close())
 	s.must(w.Close())
-	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: rcv("ORDERS", 0), Unsaved: true}); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) {
+	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) {
 		t.Errorf("state %s, error %v", state, err)
 	}
-	if _, err := w.Save(t.Context(), rcv("ORDERS", 0), vault); !errors.Is(err, connect.ErrNotSent) {
+	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); !errors.Is(err, connect.ErrNotSent) {
 		t.Error(err)
 	}
 	if got := s.receivers("ORDERS"); got != "0O 1O 2O 3A" {
@@ -170,17 +168,17 @@ func TestClosedWriter(t *testing.T) {
 }
 
 func TestRemove(t *testing.T) {
-	s := newStation(t, "ORDERS")
+	s := newFixture(t, "ORDERS")
 	w := s.writer("ORDERS")
 	for _, test := range []struct {
 		id   recovery.SegmentID
-		want string // message; empty: it goes
+		want string // message ID; empty if the deletion succeeds
 	}{
-		{rcv("ORDERS", 3), "CPF7022"}, // attached
-		{rcv("ORDERS", 1), "CPF7021"}, // not the first
-		{rcv("ORDERS", 0), ""},
-		{rcv("ORDERS", 0), "CPF2105"}, // gone
-		{rcv("ORDERS", 1), ""},
+		{receiverID("ORDERS", 3), "CPF7022"}, // attached
+		{receiverID("ORDERS", 1), "CPF7021"}, // not the first
+		{receiverID("ORDERS", 0), ""},
+		{receiverID("ORDERS", 0), "CPF2105"}, // already deleted
+		{receiverID("ORDERS", 1), ""},
 	} {
 		_, state, err := w.Remove(t.Context(), connect.Removal{Segment: test.id, Unsaved: true})
 		var message *connect.MessageError
@@ -192,22 +190,22 @@ func TestRemove(t *testing.T) {
 		}
 	}
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA*"}, Unsaved: true}); state != plugins.Failed || err == nil {
-		t.Errorf("a generic name: state %s, error %v", state, err)
+		t.Errorf("generic name: state %s, error %v", state, err)
 	}
 	if got := s.receivers("ORDERS"); got != "2O 3A" {
 		t.Errorf("receivers %s", got)
 	}
 }
 
-// A receiver that was never saved has the job wait. It is ended when the time
-// is over, the receiver is still there and not locked (case 6).
-func TestRemoveThatWaits(t *testing.T) {
-	s := newStation(t, "ORDERS")
+// Deleting an unsaved receiver makes the job wait for a reply. The job is ended at the
+// timeout, and the receiver remains and is not locked.
+func TestRemoveUnsavedTimesOut(t *testing.T) {
+	s := newFixture(t, "ORDERS")
 	w := s.writer("ORDERS")
 	short, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	for _, ctx := range []context.Context{short, t.Context()} {
-		_, state, err := w.Remove(ctx, connect.Removal{Segment: rcv("ORDERS", 0)})
+		_, state, err := w.Remove(ctx, connect.Removal{Segment: receiverID("ORDERS", 0)})
 		var timeout *connect.Timeout
 		var message *connect.MessageError
 		if state != plugins.Unknown || !errors.As(err, &timeout) || !timeout.Ended || !errors.As(err, &message) || message.ID != "CPA7025" {
@@ -220,10 +218,10 @@ func TestRemoveThatWaits(t *testing.T) {
 			t.Fatalf("receivers %s", got)
 		}
 	}
-	if answer, state, err := w.Remove(t.Context(), connect.Removal{Segment: rcv("ORDERS", 0), Unsaved: true}); state != plugins.Done || !strings.Contains(string(answer.Body), "CPC2191") {
-		t.Errorf("state %s, error %v, answer %q", state, err, answer.Body)
+	if response, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Done || !strings.Contains(string(response.Body), "CPC2191") {
+		t.Errorf("state %s, error %v, answer %q", state, err, response.Body)
 	}
-	_ = s.keep(w, rcv("ORDERS", 1)) // a copy of mqhk's is no save of the site's
+	_ = s.save(w, receiverID("ORDERS", 1)) // mqhk's own copy does not mark the receiver as saved
 	if got := s.receivers("ORDERS"); got != "1O 2O 3A" {
 		t.Errorf("receivers %s", got)
 	}
@@ -231,7 +229,7 @@ func TestRemoveThatWaits(t *testing.T) {
 		_, _, err := w.Do(t.Context(), command("ORDERS", text))
 		s.must(err)
 	}
-	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: rcv("ORDERS", 1)}); state != plugins.Done { // saved: no question
+	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 1)}); state != plugins.Done { // saved, so no inquiry
 		t.Errorf("state %s, error %v", state, err)
 	}
 }

@@ -13,249 +13,236 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// The questions of a plan on Multiplatforms, in the words in which core/observe
-// asks them, so that a transcript answers (docs/multiplatforms.md, "What it
-// asks").
+// The queries that docs/multiplatforms.md lists. Their text must equal that in
+// core/observe/multi, so that a transcript can answer them.
 const (
-	statusText      = "DISPLAY QMSTATUS ALL"
-	statusOfLogText = "DISPLAY QMSTATUS LOG"
-	unitsText       = "DISPLAY CONN(*) ALL"
-	queuesText      = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
-	sizesText       = "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
-	managersFile    = "/var/mqm/mqs.ini"
-	defaultData     = "/var/mqm/qmgrs/"
-	defaultLog      = "/var/mqm/log/"
+	queryStatus      = "DISPLAY QMSTATUS ALL"
+	queryLogStatus   = "DISPLAY QMSTATUS LOG"
+	queryConnections = "DISPLAY CONN(*) ALL"
+	queryQueueStatus = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
+	queryQueues      = "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
+	defaultMQSIni    = "/var/mqm/mqs.ini"
+	defaultDataDir   = "/var/mqm/qmgrs/"
+	defaultLogDir    = "/var/mqm/log/"
 )
 
-// running is the state in which a queue manager's log may be worked on. Other
-// words are other states, or this one in another language, which is not trusted.
-const running = "RUNNING"
+// statusRunning is the only STATUS that permits work on the log. A translation of it is
+// not trusted.
+const statusRunning = "RUNNING"
 
-// hostCheck checks a queue manager on Multiplatforms.
-type hostCheck struct {
-	ctx    context.Context
-	target mq.Target
-	reader mq.Asker
-	needs  platform.Needs
+// checker runs the preflight checks of one queue manager.
+type checker struct {
+	ctx     context.Context
+	target  mq.Target
+	querier mq.Asker
+	needs   platform.Needs
 
-	rows    []platform.Checked
-	answers map[mq.Question]told
+	results []platform.Checked
+	cache   map[mq.Question]cachedResponse
 
-	who        identity
-	status     mqsc.Object // of DISPLAY QMSTATUS; no attributes: not told
-	data       string      // directory of its data
-	dataFrom   string      // what names it; empty: it is a guess
-	ini        mqini.LogSettings
-	iniRead    bool
-	directory  string // of the extents
-	extents    []file // S files in it, and
-	itself     file   // its own entry in the one above
-	controlled bool   // amqhlctl.lfh is there
+	user           identity
+	status         mqsc.Object // from DISPLAY QMSTATUS; empty if that failed
+	dataDir        string
+	ini            mqini.LogSettings
+	hasIni         bool
+	logDir         string // the directory of the extents
+	extents        []file // the S files in logDir
+	logDirEntry    file   // logDir as listed in its parent
+	hasControlFile bool
 }
 
-// told is what became of a question.
-type told struct {
+type cachedResponse struct {
 	body []byte
 	err  error
 }
 
-// look asks a question, once for all rows that want to know.
-func (h *hostCheck) look(row *platform.Checked, language mq.Language, text string) ([]byte, error) {
-	q := mq.Question{Language: language, QueueManager: h.target.Name, Text: text}
-	row.Questions = append(row.Questions, q.String())
-	if known, ok := h.answers[q]; ok {
-		return known.body, known.err
+// query records a query in result. Each distinct query is sent only once.
+func (c *checker) query(result *platform.Checked, language mq.Language, text string) ([]byte, error) {
+	q := mq.Question{Language: language, QueueManager: c.target.Name, Text: text}
+	result.Questions = append(result.Questions, q.String())
+	if cached, ok := c.cache[q]; ok {
+		return cached.body, cached.err
 	}
-	answer, err := h.reader.Ask(h.ctx, q)
-	h.answers[q] = told{answer.Body, err}
-	return answer.Body, err
+	response, err := c.querier.Ask(c.ctx, q)
+	c.cache[q] = cachedResponse{response.Body, err}
+	return response.Body, err
 }
 
-// test adds a row, unless it is for no use that is checked.
-func (h *hostCheck) test(what string, wanted bool, uses []platform.Use, test func(*platform.Checked)) {
-	row := platform.Checked{What: what, Wanted: wanted, Verdict: platform.Unknown}
-	for _, u := range uses {
-		if h.needs.Includes(u) {
-			row.For = append(row.For, u)
-		}
-	}
-	if len(row.For) == 0 {
+// add runs check and appends its result, unless no selected use needs it.
+func (c *checker) add(description string, isOptional bool, uses []platform.Use, check func(*platform.Checked)) {
+	result := platform.Checked{What: description, For: c.needs.Filter(uses...), Wanted: isOptional, Verdict: platform.Unknown}
+	if len(result.For) == 0 {
 		return
 	}
-	test(&row)
-	h.rows = append(h.rows, row)
+	check(&result)
+	c.results = append(c.results, result)
 }
 
-// learn finds out what the rows speak of.
-func (h *hostCheck) learn() {
-	var none platform.Checked
-	if body, err := h.look(&none, mq.CTL, "id"); err == nil {
-		h.who = readIdentity(string(body))
+// gather collects the data that several checks share.
+func (c *checker) gather() {
+	var discard platform.Checked
+	if body, err := c.query(&discard, mq.CTL, "id"); err == nil {
+		c.user = parseIdentity(string(body))
 	}
-	h.status, _ = h.readStatus(&none)
-	h.data, h.dataFrom, _ = h.findData(&none)
-	if body, err := h.look(&none, mq.File, h.qmIni()); err == nil {
-		h.ini, h.iniRead = mqini.Log(mqini.Parse(body)), true
+	c.status, _ = c.readStatus(&discard)
+	c.dataDir, _, _ = c.findDataDir(&discard)
+	if body, err := c.query(&discard, mq.File, c.qmIni()); err == nil {
+		c.ini, c.hasIni = mqini.Log(mqini.Parse(body)), true
 	}
-	h.directory = h.findLog()
-	if body, err := h.look(&none, mq.LogDir, h.directory); err == nil {
-		h.extents, h.controlled = extentsOf(body)
+	c.logDir = c.findLogDir()
+	if body, err := c.query(&discard, mq.LogDir, c.logDir); err == nil {
+		c.extents, c.hasControlFile = parseExtents(body)
 	}
-	if body, err := h.look(&none, mq.LogDir, above(h.directory)); err == nil {
-		for _, f := range readFiles(body) {
-			h.controlled = h.controlled || f.name == logControl
-			if _, name := mq.SplitPath(h.directory); f.name == name {
-				h.itself = f
+	if body, err := c.query(&discard, mq.LogDir, parentDir(c.logDir)); err == nil {
+		for _, f := range parseListing(body) {
+			c.hasControlFile = c.hasControlFile || f.name == logControlFile
+			if _, name := mq.SplitPath(c.logDir); f.name == name {
+				c.logDirEntry = f
 			}
 		}
 	}
 }
 
-// readStatus reads DISPLAY QMSTATUS, where it is not answered for all for the
-// log alone.
-func (h *hostCheck) readStatus(row *platform.Checked) (mqsc.Object, error) {
-	var failed error
-	for _, text := range []string{statusText, statusOfLogText} {
-		body, err := h.look(row, mq.MQSC, text)
+// readStatus queries DISPLAY QMSTATUS ALL, and falls back to DISPLAY QMSTATUS LOG.
+func (c *checker) readStatus(result *platform.Checked) (mqsc.Object, error) {
+	var firstErr error
+	for _, text := range []string{queryStatus, queryLogStatus} {
+		body, err := c.query(result, mq.MQSC, text)
 		if err != nil {
-			failed = cmp.Or(failed, err)
+			firstErr = cmp.Or(firstErr, err)
 			continue
 		}
-		answer, err := mqsc.ParseAnswer(body)
+		response, err := mqsc.ParseAnswer(body)
 		switch {
 		case err != nil:
 			return mqsc.Object{}, err
-		case len(answer.Objects) != 1:
-			return mqsc.Object{}, errors.New("it does not show one queue manager: " + platform.FirstLine(body))
+		case len(response.Objects) != 1:
+			return mqsc.Object{}, errors.New("the response does not describe exactly one queue manager: " + platform.FirstLine(body))
 		}
-		if name, ok := answer.Objects[0].Get("QMNAME"); ok && name != h.target.Name {
-			return mqsc.Object{}, errors.New("it shows the queue manager " + name)
+		if name, ok := response.Objects[0].Get("QMNAME"); ok && name != c.target.Name {
+			return mqsc.Object{}, errors.New("the response describes queue manager " + name)
 		}
-		return answer.Objects[0], nil
+		return response.Objects[0], nil
 	}
-	return mqsc.Object{}, failed
+	return mqsc.Object{}, firstErr
 }
 
-// findData gives the directory of the queue manager's data, and which file or
-// command names it; by its usual place when none does. The error says why none
-// did.
-func (h *hostCheck) findData(row *platform.Checked) (data, from string, failed error) {
+// findDataDir returns the queue manager's data directory and the file or command that
+// names it. On failure it returns the default directory along with the error.
+func (c *checker) findDataDir(result *platform.Checked) (data, from string, findErr error) {
 	for _, source := range []struct {
 		language mq.Language
 		text     string
-	}{{mq.File, managersFile}, {mq.CTL, "dspmqinf " + h.target.Name}} {
-		body, err := h.look(row, source.language, source.text)
+	}{{mq.File, defaultMQSIni}, {mq.CTL, "dspmqinf " + c.target.Name}} {
+		body, err := c.query(result, source.language, source.text)
 		if err != nil {
-			failed = cmp.Or(failed, err)
+			findErr = cmp.Or(findErr, err)
 			continue
 		}
-		manager, err := mqini.FindManager(mqini.Parse(body), h.target.Name)
+		manager, err := mqini.FindManager(mqini.Parse(body), c.target.Name)
 		if err != nil {
-			failed = err
+			findErr = err
 			break
 		}
 		if data, ok := manager.DataDir(); ok {
 			return data, source.text, nil
 		}
-		failed = errors.New(source.text + " does not say where the data is")
+		findErr = errors.New(source.text + " does not name the data directory")
 		break
 	}
-	return defaultData + mqini.MangledName(h.target.Name), "", failed
+	return defaultDataDir + mqini.MangledName(c.target.Name), "", findErr
 }
 
-func (h *hostCheck) qmIni() string { return mq.JoinPath(h.data, "qm.ini") }
+func (c *checker) qmIni() string { return mq.JoinPath(c.dataDir, "qm.ini") }
 
-// findLog gives the directory of the extents: as the queue manager tells it, by
-// qm.ini, or where it usually is.
-func (h *hostCheck) findLog() string {
-	if path, _ := h.status.Get("LOGPATH"); path != "" {
+// findLogDir returns the directory of the extents from LOGPATH, from qm.ini, or else the
+// default.
+func (c *checker) findLogDir() string {
+	if path, _ := c.status.Get("LOGPATH"); path != "" {
 		return strings.TrimRight(path, `/\`)
 	}
-	if h.ini.Path.Known() {
-		return mqini.ActiveFolder(h.ini.Path.Value)
+	if c.ini.Path.Known() {
+		return mqini.ActiveFolder(c.ini.Path.Value)
 	}
-	return defaultLog + mqini.MangledName(h.target.Name) + "/active"
+	return defaultLogDir + mqini.MangledName(c.target.Name) + "/active"
 }
 
-// above gives the directory that a directory is in.
-func above(path string) string {
+func parentDir(path string) string {
 	parent, _ := mq.SplitPath(path)
 	return parent
 }
 
-// kind gives the type of log and who removes its extents, and what is wrong
-// with what was learned of them (case 24).
-func (h *hostCheck) kind() (mqini.LogType, mqini.LogManagement, string) {
-	said, _ := h.status.Get("LOGTYPE")
-	kind, management := mqini.LogType(strings.ToUpper(strings.TrimSpace(said))), h.ini.Management.Value
-	switch written := h.ini.Type; {
-	case kind == "" && !written.Known():
-		return "", "", "neither LOGTYPE of the queue manager nor LogType of qm.ini tells it"
+// logType returns the log type and log management, or the reason why they are unknown.
+func (c *checker) logType() (mqini.LogType, mqini.LogManagement, string) {
+	reported, _ := c.status.Get("LOGTYPE")
+	kind, management := mqini.LogType(strings.ToUpper(strings.TrimSpace(reported))), c.ini.Management.Value
+	switch configured := c.ini.Type; {
+	case kind == "" && !configured.Known():
+		return "", "", "neither LOGTYPE nor LogType in qm.ini is available"
 	case kind == "":
-		kind = written.Value
-	case written.Known() && written.Value != kind:
-		return "", "", "the queue manager says " + string(kind) + ", qm.ini " + string(written.Value)
+		kind = configured.Value
+	case configured.Known() && configured.Value != kind:
+		return "", "", "the queue manager reports " + string(kind) + " but qm.ini has " + string(configured.Value)
 	}
 	switch {
 	case kind == mqini.Circular || kind == mqini.Replicated:
 		return kind, management, ""
 	case kind != mqini.Linear:
-		return "", "", string(kind) + " is no kind of log that is known"
-	case !h.iniRead:
-		return kind, "", "it is LINEAR, and without qm.ini nobody knows who removes extents (LogManagement)"
-	case h.ini.Management.State == mqini.Unclear:
-		return kind, "", "LogManagement in qm.ini is unclear"
+		return "", "", string(kind) + " is not a known log type"
+	case !c.hasIni:
+		return kind, "", "the log is LINEAR, but LogManagement is unknown without qm.ini"
+	case c.ini.Management.State == mqini.Unclear:
+		return kind, "", "LogManagement in qm.ini is ambiguous"
 	case management == "":
 		management = mqini.Manual // the default
 	}
 	return kind, management, ""
 }
 
-// removes tells whether mqhk may remove extents there.
-func (h *hostCheck) removes() bool {
-	kind, management, wrong := h.kind()
-	return wrong != "" || kind == mqini.Linear && management == mqini.Manual
+// mayNeedDelete reports whether mqhk may have to delete extents itself.
+func (c *checker) mayNeedDelete() bool {
+	kind, management, problem := c.logType()
+	return problem != "" || kind == mqini.Linear && management == mqini.Manual
 }
 
-// archives tells whether the queue manager waits for word of copies.
-func (h *hostCheck) archives() bool {
-	kind, management, wrong := h.kind()
-	return wrong == "" && kind == mqini.Linear && management == mqini.Archive
+// isArchiveManaged reports whether the queue manager waits for SET LOG ARCHIVED.
+func (c *checker) isArchiveManaged() bool {
+	kind, management, problem := c.logType()
+	return problem == "" && kind == mqini.Linear && management == mqini.Archive
 }
 
-// stateText is the question for the state of the queue manager.
-func (h *hostCheck) stateText() string { return "dspmq -m " + h.target.Name + " -o status -x" }
+func (c *checker) dspmqCommand() string { return "dspmq -m " + c.target.Name + " -o status -x" }
 
-// plainly tells whether the queue manager runs on this host, as far as an answer
-// tells: by its own status, else by dspmq (reference, Multiplatforms, trap 18).
-func (h *hostCheck) plainly(row *platform.Checked) {
-	body, err := h.look(row, mq.CTL, h.stateText())
-	state, ok := h.status.Get("STATUS")
+// checkRunning checks that the queue manager is running on this host. It uses DISPLAY
+// QMSTATUS, or else dspmq.
+func (c *checker) checkRunning(result *platform.Checked) {
+	body, err := c.query(result, mq.CTL, c.dspmqCommand())
+	state, ok := c.status.Get("STATUS")
 	if ok {
-		row.Verdict = verdictOf(state == running)
-		row.Detail = "STATUS(" + state + ")"
+		result.Verdict = verdictOf(state == statusRunning)
+		result.Detail = "STATUS(" + state + ")"
 		return
 	}
 	if err != nil {
-		_, row.Detail = hostReason(err)
+		_, result.Detail = classifyFailure(err)
 		return
 	}
-	answer, err := mqsc.ParseAnswer(body)
-	if err != nil || len(answer.Objects) == 0 {
-		row.Detail = platform.FirstLine(body)
+	response, err := mqsc.ParseAnswer(body)
+	if err != nil || len(response.Objects) == 0 {
+		result.Detail = platform.FirstLine(body)
 		return
 	}
-	at := slices.IndexFunc(answer.Objects, func(o mqsc.Object) bool { name, _ := o.Get("QMNAME"); return name == h.target.Name })
-	if at < 0 {
-		row.Verdict, row.Detail = platform.No, "dspmq does not show it"
+	i := slices.IndexFunc(response.Objects, func(o mqsc.Object) bool { name, _ := o.Get("QMNAME"); return name == c.target.Name })
+	if i < 0 {
+		result.Verdict, result.Detail = platform.No, "dspmq does not list the queue manager"
 		return
 	}
-	state, _ = answer.Objects[at].Get("STATUS")
-	row.Verdict, row.Detail = verdictOf(state == "Running"), "STATUS("+state+")"
+	state, _ = response.Objects[i].Get("STATUS")
+	result.Verdict, result.Detail = verdictOf(state == "Running"), "STATUS("+state+")"
 }
 
-func verdictOf(yes bool) platform.Verdict {
-	if yes {
+func verdictOf(ok bool) platform.Verdict {
+	if ok {
 		return platform.Yes
 	}
 	return platform.No

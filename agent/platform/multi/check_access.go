@@ -9,30 +9,28 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// logControl is the log control file.
-const logControl = "amqhlctl.lfh"
+const logControlFile = "amqhlctl.lfh"
 
-// file is a line of LOGDIR: name size [mtime owner mode], a dash for what is not
-// known.
+// file is one line of a LOGDIR response.
 type file struct {
-	name, owner, group, mode string // empty: not told
+	name, owner, group, mode string // empty if unknown
 }
 
-// readFiles reads the lines that can be read. A plan is stricter; here what is
-// not told is not known.
-func readFiles(body []byte) []file {
+// parseListing parses a LOGDIR response, whose lines are "name size [mtime owner mode]"
+// with a dash for an unknown value. Unlike a plan, it tolerates malformed lines.
+func parseListing(body []byte) []file {
 	var files []file
 	for line := range strings.Lines(string(body)) {
 		line = strings.TrimSpace(line)
 		name, rest, _ := strings.Cut(line, " ")
 		if quoted, err := strconv.QuotedPrefix(line); err == nil {
-			name, _ = strconv.Unquote(quoted) // it is quoted
+			name, _ = strconv.Unquote(quoted) // cannot fail after QuotedPrefix
 			rest = line[len(quoted):]
 		}
 		f := file{name: name}
-		if words := strings.Fields(rest); len(words) == 4 && words[2] != "-" && words[3] != "-" {
-			f.owner, f.group, _ = strings.Cut(words[2], ":")
-			f.mode = words[3]
+		if fields := strings.Fields(rest); len(fields) == 4 && fields[2] != "-" && fields[3] != "-" {
+			f.owner, f.group, _ = strings.Cut(fields[2], ":")
+			f.mode = fields[3]
 		}
 		if name != "" {
 			files = append(files, f)
@@ -41,54 +39,54 @@ func readFiles(body []byte) []file {
 	return files
 }
 
-// extentsOf gives the log extents of a list, and whether the log control file
-// is among its files.
-func extentsOf(body []byte) (extents []file, controlled bool) {
-	for _, f := range readFiles(body) {
+// parseExtents returns the log extents in a LOGDIR response, and whether it lists the log
+// control file.
+func parseExtents(body []byte) (extents []file, hasControlFile bool) {
+	for _, f := range parseListing(body) {
 		if kind, _, err := mq.ParseExtent(f.name); err == nil && kind == mq.LogExtent {
 			extents = append(extents, f)
 		}
-		controlled = controlled || f.name == logControl
+		hasControlFile = hasControlFile || f.name == logControlFile
 	}
-	return extents, controlled
+	return extents, hasControlFile
 }
 
-// Where the three rights of a class stand in a mode as ls shows it.
+// Offsets in a mode string such as drwxrws--T.
 const (
-	ownerRights, groupRights, otherRights = 1, 4, 7
+	ownerOffset, groupOffset, otherOffset = 1, 4, 7
 	modeLength                            = 10
-	sticky                                = 9
+	stickyOffset                          = 9
 )
 
-// class gives where the rights of a user stand in the mode, and false where it
-// is not told to whom the file belongs. The owner has the owner's rights and no
-// others, even where the group has more.
-func (f file) class(who identity) (int, bool) {
+// classOffset returns the offset of the permissions that apply to user, or false if that
+// cannot be determined. The owner gets only the owner's permissions, even if the group
+// has more.
+func (f file) classOffset(user identity) (int, bool) {
 	switch {
-	case !who.known || f.owner == "" || len(f.mode) < modeLength:
+	case !user.isKnown || f.owner == "" || len(f.mode) < modeLength:
 		return 0, false
-	case who.is(f.owner):
-		return ownerRights, true
+	case user.is(f.owner):
+		return ownerOffset, true
 	case f.group == "":
-		return otherRights, f.mode[groupRights:otherRights] == f.mode[otherRights:modeLength]
-	case who.in(f.group):
-		return groupRights, true
+		return otherOffset, f.mode[groupOffset:otherOffset] == f.mode[otherOffset:modeLength]
+	case user.inGroup(f.group):
+		return groupOffset, true
 	}
-	return otherRights, true
+	return otherOffset, true
 }
 
-// allows tells whether a user has these rights, of "rwx". An access control
-// list, which the mode only shows to be there, may give more.
-func (f file) allows(who identity, rights string) platform.Verdict {
-	if who.root() {
+// allows reports whether user has the given permissions, a subset of "rwx". If the mode
+// denies them but shows an access control list, the verdict is unknown.
+func (f file) allows(user identity, perms string) platform.Verdict {
+	if user.isRoot() {
 		return platform.Yes
 	}
-	at, known := f.class(who)
+	offset, known := f.classOffset(user)
 	if !known {
 		return platform.Unknown
 	}
-	for _, right := range rights {
-		if f.has(at, right) {
+	for _, perm := range perms {
+		if f.has(offset, perm) {
 			continue
 		}
 		if len(f.mode) > modeLength {
@@ -99,76 +97,74 @@ func (f file) allows(who identity, rights string) platform.Verdict {
 	return platform.Yes
 }
 
-// has tells whether a class has a right. A set-user-ID, set-group-ID or sticky
-// bit is a small letter where the right to enter is there too.
-func (f file) has(class int, right rune) bool {
-	place := strings.IndexRune("rwx", right)
-	letter := f.mode[class+place]
-	return letter == "rwx"[place] || place == 2 && (letter == 's' || letter == 't')
+// has reports whether the class at an offset has a permission. A lowercase s or t
+// includes execute permission.
+func (f file) has(class int, perm rune) bool {
+	index := strings.IndexRune("rwx", perm)
+	letter := f.mode[class+index]
+	return letter == "rwx"[index] || index == 2 && (letter == 's' || letter == 't')
 }
 
-// stickyBit tells whether only owners delete in the directory.
-func (f file) stickyBit() bool {
-	return len(f.mode) >= modeLength && (f.mode[sticky] == 't' || f.mode[sticky] == 'T')
+func (f file) isSticky() bool {
+	return len(f.mode) >= modeLength && (f.mode[stickyOffset] == 't' || f.mode[stickyOffset] == 'T')
 }
 
-// readable gives what lets the user read a file at a path: membership of its
-// group where that may, else the right for the group too.
-func (h *hostCheck) readable(f file, path string) []string {
+// readGrants returns the commands that let the user read f.
+func (c *checker) readGrants(f file, path string) []string {
 	var grants []string
-	group := cmp.Or(f.group, administrators)
-	if !h.who.in(group) && !h.who.is(f.owner) {
-		grants = h.join(group)
+	group := cmp.Or(f.group, adminGroup)
+	if !c.user.inGroup(group) && !c.user.is(f.owner) {
+		grants = c.joinGroup(group)
 	}
-	if class, letter := h.granted(f); !f.has(class, 'r') {
+	if class, letter := c.grantClass(f); !f.has(class, 'r') {
 		grants = append(grants, shellLine("chmod", letter+"+r", path))
 	}
 	return grants
 }
 
-// granted gives the class of rights by which a user gets what is granted.
-func (h *hostCheck) granted(f file) (class int, letter string) {
-	if h.who.is(f.owner) {
-		return ownerRights, "u"
+// grantClass returns the permission class to change for the user, as an offset and as
+// chmod's letter.
+func (c *checker) grantClass(f file) (class int, letter string) {
+	if c.user.is(f.owner) {
+		return ownerOffset, "u"
 	}
-	return groupRights, "g"
+	return groupOffset, "g"
 }
 
-// writable gives what lets the user make and delete files in the directory of
-// the extents, and nobody but the members of mqm with it: the finding
-// others-may-delete is what another group would be, or every user without the
-// sticky bit.
-func (h *hostCheck) writable() []string {
-	f := h.itself
+// writeGrants returns the commands that let the user create and delete files in the log
+// directory. They admit no one else but members of mqm, so they never cause an
+// others-may-delete finding.
+func (c *checker) writeGrants() []string {
+	f := c.logDirEntry
 	var grants, modes []string
-	class, letter := h.granted(f)
-	if class == groupRights {
+	class, letter := c.grantClass(f)
+	if class == groupOffset {
 		group := f.group
-		if group != administrators && !h.containerLayout() && (group != f.owner || !h.who.in(group)) {
-			group = administrators
-			grants = append(grants, shellLine("chgrp", administrators, h.directory))
+		if group != adminGroup && !c.hasContainerLayout() && (group != f.owner || !c.user.inGroup(group)) {
+			group = adminGroup
+			grants = append(grants, shellLine("chgrp", adminGroup, c.logDir))
 		}
-		if !h.who.in(group) {
-			grants = append(grants, h.join(group)...)
-		}
-	}
-	lacking := ""
-	for _, right := range "wx" {
-		if !f.has(class, right) {
-			lacking += string(right)
+		if !c.user.inGroup(group) {
+			grants = append(grants, c.joinGroup(group)...)
 		}
 	}
-	if lacking != "" {
-		modes = append(modes, letter+"+"+lacking)
+	missingPerms := ""
+	for _, perm := range "wx" {
+		if !f.has(class, perm) {
+			missingPerms += string(perm)
+		}
 	}
-	if f.stickyBit() && class == groupRights {
-		if f.has(otherRights, 'w') {
+	if missingPerms != "" {
+		modes = append(modes, letter+"+"+missingPerms)
+	}
+	if f.isSticky() && class == groupOffset {
+		if f.has(otherOffset, 'w') {
 			modes = append(modes, "o-w")
 		}
 		modes = append(modes, "-t")
 	}
 	if len(modes) > 0 {
-		grants = append(grants, shellLine("chmod", strings.Join(modes, ","), h.directory))
+		grants = append(grants, shellLine("chmod", strings.Join(modes, ","), c.logDir))
 	}
 	return grants
 }

@@ -11,214 +11,214 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// authorities adds what acting needs beside the facts.
-func (h *hostCheck) authorities() {
-	if !h.removes() {
-		kind, management, _ := h.kind()
-		why := "the queue manager does (LogManagement=" + string(management) + ")"
+// checkPermissions checks the permissions needed to make changes.
+func (c *checker) checkPermissions() {
+	if !c.mayNeedDelete() {
+		kind, management, _ := c.logType()
+		explanation := "the queue manager does (LogManagement=" + string(management) + ")"
 		switch kind {
 		case mqini.Circular:
-			why = "a circular log has none to remove"
+			explanation = "a circular log has none to remove"
 		case mqini.Replicated:
-			why = "the queue manager does (a REPLICATED log)"
+			explanation = "the queue manager does (a REPLICATED log)"
 		}
-		h.test("mqhk need not delete extents: "+why, false, []platform.Use{platform.ForDelete}, h.testNoDelete)
+		c.add("mqhk need not delete extents: "+explanation, false, []platform.Use{platform.ForDelete}, c.checkNoDelete)
 	} else {
-		h.test("delete in "+h.directory, false, []platform.Use{platform.ForDelete}, h.testDelete)
+		c.add("delete in "+c.logDir, false, []platform.Use{platform.ForDelete}, c.checkDelete)
 	}
-	h.test("read the extents", false, []platform.Use{platform.ForSave}, h.testExtents)
-	if h.archives() {
-		h.test("SET LOG, to report copies to the queue manager", false, []platform.Use{platform.ForSave}, h.testChange)
+	c.add("read the extents", false, []platform.Use{platform.ForSave}, c.checkReadExtents)
+	if c.isArchiveManaged() {
+		c.add("SET LOG authority to mark extents as archived", false, []platform.Use{platform.ForSave}, c.checkSetLog)
 	}
-	h.test("write into "+h.directory, false, []platform.Use{platform.ForRestore}, h.testWrite)
-	h.test("restored extents belong to whom the others belong", false, []platform.Use{platform.ForRestore}, h.testOwner)
-	h.test("rcdmqimg", false, []platform.Use{platform.ForImages}, h.testMember)
+	c.add("write into "+c.logDir, false, []platform.Use{platform.ForRestore}, c.checkWrite)
+	c.add("restored extents' owner matches the others", false, []platform.Use{platform.ForRestore}, c.checkRestoredOwner)
+	c.add("rcdmqimg", false, []platform.Use{platform.ForImages}, c.checkAdministrator)
 }
 
-func (h *hostCheck) testNoDelete(row *platform.Checked) {
-	_, _ = h.readStatus(row)
-	_, _ = h.look(row, mq.File, h.qmIni())
-	row.Verdict = platform.Yes
+func (c *checker) checkNoDelete(result *platform.Checked) {
+	_, _ = c.readStatus(result)
+	_, _ = c.query(result, mq.File, c.qmIni())
+	result.Verdict = platform.Yes
 }
 
-// testDelete tests writing and entering, which deleting needs of a directory;
-// where it is sticky, also that the extents or the directory are the user's.
-func (h *hostCheck) testDelete(row *platform.Checked) {
-	h.testWrite(row)
-	if row.Verdict != platform.Yes || !h.itself.stickyBit() || h.who.root() || h.who.is(h.itself.owner) {
+// checkDelete checks write and search permission on the log directory. If it is sticky,
+// the user must also own it or the extents.
+func (c *checker) checkDelete(result *platform.Checked) {
+	c.checkWrite(result)
+	if result.Verdict != platform.Yes || !c.logDirEntry.isSticky() || c.user.isRoot() || c.user.is(c.logDirEntry.owner) {
 		return
 	}
-	_, err := h.look(row, mq.LogDir, h.directory)
+	_, err := c.query(result, mq.LogDir, c.logDir)
 	switch {
 	case err != nil:
-		row.Verdict = platform.Unknown
-		_, row.Detail = hostReason(err)
-	case len(h.extents) == 0:
-		row.Verdict, row.Detail = platform.Unknown, "it is sticky, and no extent is listed whose owner would tell"
-	case slices.ContainsFunc(h.extents, func(f file) bool { return !h.who.is(f.owner) }):
-		row.Verdict, row.Detail = platform.No, h.itself.mode+": in a sticky directory only the owner deletes a file"
-		row.Grant = h.writable()
+		result.Verdict = platform.Unknown
+		_, result.Detail = classifyFailure(err)
+	case len(c.extents) == 0:
+		result.Verdict, result.Detail = platform.Unknown, "the directory is sticky, and there is no extent whose owner could be checked"
+	case slices.ContainsFunc(c.extents, func(f file) bool { return !c.user.is(f.owner) }):
+		result.Verdict, result.Detail = platform.No, c.logDirEntry.mode+": only a file's owner can delete it from a sticky directory"
+		result.Grant = c.writeGrants()
 	}
 }
 
-// testWrite tests writing and entering. Of a directory that is not there nobody
-// may do either, the superuser neither.
-func (h *hostCheck) testWrite(row *platform.Checked) {
-	_, errWho := h.look(row, mq.CTL, "id")
-	_, errList := h.look(row, mq.LogDir, above(h.directory))
-	if !h.testThere(row, errList) {
+// checkWrite checks write and search permission on the log directory. If the directory is
+// missing, the check fails even for root.
+func (c *checker) checkWrite(result *platform.Checked) {
+	_, idErr := c.query(result, mq.CTL, "id")
+	_, listErr := c.query(result, mq.LogDir, parentDir(c.logDir))
+	if !c.checkLogDirExists(result, listErr) {
 		return
 	}
-	row.Verdict = h.itself.allows(h.who, "wx")
+	result.Verdict = c.logDirEntry.allows(c.user, "wx")
 	switch {
-	case row.Verdict == platform.No:
-		row.Detail = fmt.Sprintf("it is %s of %s:%s", h.itself.mode, h.itself.owner, h.itself.group)
-		row.Grant = h.writable()
-	case row.Verdict == platform.Unknown && cmp.Or(errWho, errList) != nil:
-		_, row.Detail = hostReason(cmp.Or(errWho, errList))
-	case row.Verdict == platform.Unknown:
-		row.Detail = "neither owner nor mode tells"
+	case result.Verdict == platform.No:
+		result.Detail = fmt.Sprintf("mode %s, owner %s:%s", c.logDirEntry.mode, c.logDirEntry.owner, c.logDirEntry.group)
+		result.Grant = c.writeGrants()
+	case result.Verdict == platform.Unknown && cmp.Or(idErr, listErr) != nil:
+		_, result.Detail = classifyFailure(cmp.Or(idErr, listErr))
+	case result.Verdict == platform.Unknown:
+		result.Detail = "cannot be determined from owner and mode"
 	}
 }
 
-// testThere tells whether the directory of the extents is one whose owner and
-// mode can be judged, and in the row why not: it is not there, or a link. The
-// error is that of the list that it would stand in. For the superuser it is
-// enough that it is there.
-func (h *hostCheck) testThere(row *platform.Checked, errList error) bool {
-	_, err := h.look(row, mq.LogDir, h.directory)
-	switch f := h.itself; {
-	case f.name == "" && err != nil && errList == nil:
-		row.Verdict, row.Detail = platform.No, "it is not there: "+above(h.directory)+" was listed"
+// checkLogDirExists reports whether the log directory's owner and mode can be evaluated;
+// otherwise it records the reason in result. For root it is enough that the directory
+// exists. listErr is the error from listing the parent.
+func (c *checker) checkLogDirExists(result *platform.Checked, listErr error) bool {
+	_, err := c.query(result, mq.LogDir, c.logDir)
+	switch f := c.logDirEntry; {
+	case f.name == "" && err != nil && listErr == nil:
+		result.Verdict, result.Detail = platform.No, "the directory does not exist in "+parentDir(c.logDir)
 	case f.name == "" && err != nil:
-		h.failed(row, err, nil)
-	case f.name == "" && errList == nil:
-		row.Detail = "it is not in the list of " + above(h.directory)
-		return h.who.root()
+		c.recordFailure(result, err, nil)
+	case f.name == "" && listErr == nil:
+		result.Detail = "the directory is not listed in " + parentDir(c.logDir)
+		return c.user.isRoot()
 	case strings.HasPrefix(f.mode, "l"):
-		row.Detail = "it is a link, whose own mode tells nothing"
-		return h.who.root() && err == nil
+		result.Detail = "it is a symbolic link, so its permissions are unknown"
+		return c.user.isRoot() && err == nil
 	case f.mode != "" && f.mode[0] != 'd':
-		row.Verdict, row.Detail = platform.No, "it is no directory: "+f.mode
+		result.Verdict, result.Detail = platform.No, "not a directory: "+f.mode
 	default:
 		return true
 	}
 	return false
 }
 
-// testExtents tests reading of each extent. The worst counts.
-func (h *hostCheck) testExtents(row *platform.Checked) {
-	_, err := h.look(row, mq.LogDir, h.directory)
+// checkReadExtents checks read permission on every extent and keeps the worst verdict.
+func (c *checker) checkReadExtents(result *platform.Checked) {
+	_, err := c.query(result, mq.LogDir, c.logDir)
 	if err != nil {
-		h.failed(row, err, h.joinAdministrators)
+		c.recordFailure(result, err, c.joinAdminGroup)
 		return
 	}
-	_, _ = h.look(row, mq.CTL, "id")
-	if len(h.extents) == 0 {
-		row.Detail = "no extent is listed"
+	_, _ = c.query(result, mq.CTL, "id")
+	if len(c.extents) == 0 {
+		result.Detail = "no extent is listed"
 		return
 	}
-	row.Verdict = platform.Yes
-	closed := 0
-	for _, f := range h.extents {
-		switch f.allows(h.who, "r") {
+	result.Verdict = platform.Yes
+	unreadable := 0
+	for _, f := range c.extents {
+		switch f.allows(c.user, "r") {
 		case platform.No:
-			if closed++; closed == 1 {
-				row.Verdict, row.Grant = platform.No, h.readable(f, h.directory+"/"+f.name)
+			if unreadable++; unreadable == 1 {
+				result.Verdict, result.Grant = platform.No, c.readGrants(f, c.logDir+"/"+f.name)
 			}
 		case platform.Unknown:
-			if row.Verdict == platform.Yes {
-				row.Verdict, row.Detail = platform.Unknown, "neither owner nor mode of "+f.name+" tells"
+			if result.Verdict == platform.Yes {
+				result.Verdict, result.Detail = platform.Unknown, "cannot be determined from the owner and mode of "+f.name
 			}
 		}
 	}
-	if closed > 0 {
-		row.Detail = fmt.Sprintf("%d of %d can't be read", closed, len(h.extents))
+	if unreadable > 0 {
+		result.Detail = fmt.Sprintf("%d of %d are not readable", unreadable, len(c.extents))
 	}
 }
 
-// testChange tests the authority to change the queue manager, which SET LOG
-// needs (IBM Documentation, "SET LOG on Multiplatforms").
-func (h *hostCheck) testChange(row *platform.Checked) {
-	_, err := h.look(row, mq.CTL, "id")
-	if err != nil || !h.who.known {
-		row.Detail = "it is not known who asks"
+// checkSetLog checks the chg authority on the queue manager, which SET LOG requires (IBM
+// Documentation, "SET LOG on Multiplatforms").
+func (c *checker) checkSetLog(result *platform.Checked) {
+	_, err := c.query(result, mq.CTL, "id")
+	if err != nil || !c.user.isKnown {
+		result.Detail = "the user is unknown"
 		return
 	}
-	if h.testNone(row) {
+	if c.failIfAbsent(result) {
 		return
 	}
-	if h.isAdministrator() {
-		row.Verdict = platform.Yes
+	if c.isAdministrator() {
+		result.Verdict = platform.Yes
 		return
 	}
-	body, err := h.look(row, mq.CTL, "dspmqaut -m "+h.target.Name+" -t qmgr -p "+h.who.name)
+	body, err := c.query(result, mq.CTL, "dspmqaut -m "+c.target.Name+" -t qmgr -p "+c.user.name)
 	if err != nil {
-		_, row.Detail = hostReason(err)
+		_, result.Detail = classifyFailure(err)
 		return
 	}
-	words := strings.Fields(string(body))
-	row.Verdict = verdictOf(slices.Contains(words, "chg") || slices.Contains(words, "alladm") || slices.Contains(words, "all"))
-	if row.Verdict == platform.No {
-		row.Detail = h.who.name + " lacks chg on the queue manager"
-		row.Grant = []string{shellLine("setmqaut", "-m", h.target.Name, "-t", "qmgr", "-g", h.who.ownGroup(), "+chg")}
+	authorities := strings.Fields(string(body))
+	result.Verdict = verdictOf(slices.Contains(authorities, "chg") || slices.Contains(authorities, "alladm") || slices.Contains(authorities, "all"))
+	if result.Verdict == platform.No {
+		result.Detail = c.user.name + " lacks chg on the queue manager"
+		result.Grant = []string{shellLine("setmqaut", "-m", c.target.Name, "-t", "qmgr", "-g", c.user.privateGroup(), "+chg")}
 	}
 }
 
-// testOwner tests that what the user makes belongs to whom the extents belong:
-// the queue manager could not open another's, and only root gives files away.
-func (h *hostCheck) testOwner(row *platform.Checked) {
-	_, _ = h.look(row, mq.CTL, "id")
-	_, err := h.look(row, mq.LogDir, h.directory)
-	at := slices.IndexFunc(h.extents, func(f file) bool { return f.owner != "" })
+// checkRestoredOwner checks that a restored extent would have the same owner as the
+// others. Otherwise the queue manager could not open it, and only root can change a
+// file's owner.
+func (c *checker) checkRestoredOwner(result *platform.Checked) {
+	_, _ = c.query(result, mq.CTL, "id")
+	_, err := c.query(result, mq.LogDir, c.logDir)
+	i := slices.IndexFunc(c.extents, func(f file) bool { return f.owner != "" })
 	switch {
 	case err != nil:
-		h.failed(row, err, nil)
-	case len(h.extents) == 0:
-		row.Verdict, row.Detail = platform.No, "there is none, whose owner a restored one would get"
-	case h.who.root():
-		row.Verdict = platform.Yes
-	case at < 0 || !h.who.known:
-		row.Detail = "the owner of the extents, or who asks, is not told"
-	case h.who.is(h.extents[at].owner):
-		row.Verdict = platform.Yes
+		c.recordFailure(result, err, nil)
+	case len(c.extents) == 0:
+		result.Verdict, result.Detail = platform.No, "there is no extent to take the owner from"
+	case c.user.isRoot():
+		result.Verdict = platform.Yes
+	case i < 0 || !c.user.isKnown:
+		result.Detail = "the user or the owner of the extents is unknown"
+	case c.user.is(c.extents[i].owner):
+		result.Verdict = platform.Yes
 	default:
-		row.Verdict = platform.No
-		row.Detail = fmt.Sprintf("they belong to %s, and only that user or root can make such files: run mqhk archive restore as %[1]s", h.extents[at].owner)
+		result.Verdict = platform.No
+		result.Detail = fmt.Sprintf("the extents belong to %s, and only that user or root can create such files: run mqhk archive restore as %[1]s", c.extents[i].owner)
 	}
 }
 
-// testNone finds that there is no such queue manager here, by runmqsc and dspmq
-// both: then nobody may change it. Where it only has ended dspmq shows it.
-func (h *hostCheck) testNone(row *platform.Checked) bool {
-	_, errStatus := h.readStatus(row)
-	_, err := h.look(row, mq.CTL, h.stateText())
-	if errStatus == nil || err == nil {
+// failIfAbsent fails the check and returns true if both runmqsc and dspmq report that the
+// queue manager does not exist. dspmq still lists one that has ended.
+func (c *checker) failIfAbsent(result *platform.Checked) bool {
+	_, statusErr := c.readStatus(result)
+	_, err := c.query(result, mq.CTL, c.dspmqCommand())
+	if statusErr == nil || err == nil {
 		return false
 	}
-	whyStatus, _ := hostReason(errStatus)
-	why, said := hostReason(err)
-	if whyStatus != missing || why != missing {
+	statusCause, _ := classifyFailure(statusErr)
+	cause, message := classifyFailure(err)
+	if statusCause != causeNotFound || cause != causeNotFound {
 		return false
 	}
-	row.Verdict, row.Detail = platform.No, "there is no such queue manager: "+said
+	result.Verdict, result.Detail = platform.No, "there is no such queue manager: "+message
 	return true
 }
 
-// testMember tests membership of mqm, which rcdmqimg wants.
-func (h *hostCheck) testMember(row *platform.Checked) {
-	_, err := h.look(row, mq.CTL, "id")
+// checkAdministrator checks membership of mqm, which rcdmqimg requires.
+func (c *checker) checkAdministrator(result *platform.Checked) {
+	_, err := c.query(result, mq.CTL, "id")
 	switch {
 	case err != nil:
-		_, row.Detail = hostReason(err)
-	case !h.who.known:
-		row.Detail = "it is not known who asks"
-	case h.testNone(row):
-	case h.isAdministrator():
-		row.Verdict = platform.Yes
-	case h.containerLayout():
-		row.Detail = "the log belongs to group root, as in the MQ container image: run mqhk as user " + h.itself.owner
+		_, result.Detail = classifyFailure(err)
+	case !c.user.isKnown:
+		result.Detail = "the user is unknown"
+	case c.failIfAbsent(result):
+	case c.isAdministrator():
+		result.Verdict = platform.Yes
+	case c.hasContainerLayout():
+		result.Detail = "the log belongs to group root, as in the MQ container image: run mqhk as user " + c.logDirEntry.owner
 	default:
-		row.Verdict, row.Detail, row.Grant = platform.No, h.who.name+" is no member of "+administrators, h.joinAdministrators()
+		result.Verdict, result.Detail, result.Grant = platform.No, c.user.name+" is not a member of "+adminGroup, c.joinAdminGroup()
 	}
 }

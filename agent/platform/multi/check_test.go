@@ -13,10 +13,10 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// prunedHost is a queue manager whose extents mqhk, a member of mqm, removes and
-// archives. All that a check asks for is there but the owner of what is
-// restored: only mqm itself makes files of mqm.
-const prunedHost = `>>> CLOCK 2026-05-28T02:00:00+02:00
+// healthyHost is a transcript of a manually managed linear log, queried by a member of
+// mqm. Every check passes except the owner of restored extents, which requires running as
+// mqm.
+const healthyHost = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QMGR PAY.1 multiplatforms
 >>> CTL PAY.1: id
 uid=1001(mqhk) gid=1001(mqhk) groups=1001(mqhk),999(mqm)
@@ -56,13 +56,13 @@ AMQ8450I: Display queue status details.
 AMQ8409I: Display Queue details.
 `
 
-// prunable checks a host whose transcript was changed, pair by pair.
-func prunable(t *testing.T, needs platform.Needs, changes ...string) []platform.Checked {
+// runChecks checks healthyHost after replacing each pair of old and new text in changes.
+func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform.Checked {
 	t.Helper()
-	text := prunedHost
+	text := healthyHost
 	for i := 0; i < len(changes); i += 2 {
 		if !strings.Contains(text, changes[i]) {
-			t.Fatalf("there is no %q to change", changes[i])
+			t.Fatalf("the transcript does not contain %q", changes[i])
 		}
 		text = strings.ReplaceAll(text, changes[i], changes[i+1])
 	}
@@ -70,27 +70,28 @@ func prunable(t *testing.T, needs platform.Needs, changes ...string) []platform.
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows, err := platform.Check(t.Context(), Driver{}, script.Targets()[0], script.Player(), needs)
+	results, err := platform.Check(t.Context(), Driver{}, script.Targets()[0], script.Player(), needs)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, row := range rows {
-		if len(row.Questions) == 0 || len(row.For) == 0 {
-			t.Errorf("%s: asked %q for %v", row.What, row.Questions, row.For)
+	for _, result := range results {
+		if len(result.Questions) == 0 || len(result.For) == 0 {
+			t.Errorf("%s: queries %q, uses %v", result.What, result.Questions, result.For)
 		}
-		if row.Verdict == platform.No && row.Detail == "" || row.Verdict == platform.Yes && len(row.Grant) > 0 {
-			t.Errorf("%+v", row)
+		if result.Verdict == platform.No && result.Detail == "" || result.Verdict == platform.Yes && len(result.Grant) > 0 {
+			t.Errorf("%+v", result)
 		}
 	}
-	return rows
+	return results
 }
 
-// verdicts lists what is not there, by the beginning of each row.
-func verdicts(rows []platform.Checked) []string {
+// failures summarizes the results that did not pass, by their first three words and their
+// verdict.
+func failures(results []platform.Checked) []string {
 	var list []string
-	for _, row := range notYes(rows) {
-		words := strings.Fields(row.What)
-		list = append(list, strings.Join(words[:min(3, len(words))], " ")+": "+string(row.Verdict))
+	for _, result := range notPassed(results) {
+		fields := strings.Fields(result.What)
+		list = append(list, strings.Join(fields[:min(3, len(fields))], " ")+": "+string(result.Verdict))
 	}
 	return list
 }
@@ -98,28 +99,28 @@ func verdicts(rows []platform.Checked) []string {
 var forAll = platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave, platform.ForImages}}
 
 const (
-	archiveMode = "LogManagement=Archive"
-	noMember    = "groups=1001(mqhk)"
-	joinMqm     = "usermod -aG mqm mqhk"
-	mayAsk      = "setmqaut -m PAY.1 -t qmgr -g mqhk +connect +inq +dsp"
-	mayShow     = "setmqaut -m PAY.1 -n '**' -t queue -g mqhk +dsp"
-	mayArchive  = "setmqaut -m PAY.1 -t qmgr -g mqhk +chg"
-	memberOfMqm = "groups=1001(mqhk),999(mqm)"
-	authorities = ">>> CTL PAY.1: dspmqaut -m PAY.1 -t qmgr -p mqhk\nEntity mqhk has the following authorizations for object PAY.1:\n"
+	archiveMode   = "LogManagement=Archive"
+	noMember      = "groups=1001(mqhk)"
+	joinMqm       = "usermod -aG mqm mqhk"
+	grantConnect  = "setmqaut -m PAY.1 -t qmgr -g mqhk +connect +inq +dsp"
+	grantDisplay  = "setmqaut -m PAY.1 -n '**' -t queue -g mqhk +dsp"
+	grantChange   = "setmqaut -m PAY.1 -t qmgr -g mqhk +chg"
+	memberOfMqm   = "groups=1001(mqhk),999(mqm)"
+	dspmqautBlock = ">>> CTL PAY.1: dspmqaut -m PAY.1 -t qmgr -p mqhk\nEntity mqhk has the following authorizations for object PAY.1:\n"
 )
 
-func TestCheckHost(t *testing.T) {
+func TestCheck(t *testing.T) {
 	directory, extents := "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "mqm:mqm -rw-rw----"
-	ask := func(text string) string { return ">>> " + text }
+	header := func(text string) string { return ">>> " + text }
 	for _, test := range []struct {
 		name    string
 		needs   platform.Needs
 		changes []string
-		missing []string // rows that are not there
+		missing []string // see failures
 		grants  []string
 	}{
-		{"all there", forAll, nil, nil, nil},
-		{"restored as another user", platform.Needs{}, nil, []string{"restored extents belong: no"}, nil},
+		{"healthy", forAll, nil, nil, nil},
+		{"restored as another user", platform.Needs{}, nil, []string{"restored extents' owner: no"}, nil},
 		{"restored as mqm", platform.Needs{}, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, nil, nil},
 		{"not in mqm", forAll, []string{memberOfMqm, noMember},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no", "read the extents: no", "rcdmqimg: no"}, []string{joinMqm}},
@@ -137,42 +138,42 @@ func TestCheckHost(t *testing.T) {
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod -t '/var/mqm/log/PAY!1/active'"}},
 		{"sticky, and its own", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
 		{"root", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{"uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm, "uid=0(root) gid=0(root)"}, nil, nil},
-		{"nobody says who asks", forAll, []string{ask("CTL PAY.1: id"), ask("ERROR CTL PAY.1: id")},
+		{"nobody says who asks", forAll, []string{header("CTL PAY.1: id"), header("ERROR CTL PAY.1: id")},
 			[]string{"user: unknown", "delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "rcdmqimg: unknown"}, nil},
 		{"owners not listed", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{" 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "", " 2026-05-28T01:00:00Z mqm:mqm -rw-rw----", "", " 2026-05-28T02:00:00Z mqm:mqm -rw-rw----", " - - -"},
-			[]string{"delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "write into /var/mqm/log/PAY!1/active: unknown", "restored extents belong: unknown"}, nil},
-		{"qm.ini unreadable", forAll, []string{ask("FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\n"), ask("ERROR FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\nopen /x/qm.ini: permission denied\n")},
-			[]string{"qm.ini /var/mqm/qmgrs/PAY!1/qm.ini: no", "kind of log: unknown"}, []string{joinMqm}},
-		{"qm.ini and the queue manager differ", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"LogType=LINEAR", "LogType=CIRCULAR"}, []string{"kind of log: no"}, nil},
-		{"no points", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"it tells its: no"}, nil},
-		{"no control file", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"amqhlctl.lfh", "other.lfh"}, []string{"it is proven: no"}, nil},
+			[]string{"delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "write into /var/mqm/log/PAY!1/active: unknown", "restored extents' owner: unknown"}, nil},
+		{"qm.ini unreadable", forAll, []string{header("FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\n"), header("ERROR FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\nopen /x/qm.ini: permission denied\n")},
+			[]string{"qm.ini /var/mqm/qmgrs/PAY!1/qm.ini: no", "log type: unknown"}, []string{joinMqm}},
+		{"qm.ini and the queue manager differ", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"LogType=LINEAR", "LogType=CIRCULAR"}, []string{"log type: no"}, nil},
+		{"no points", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"recovery points: no"}, nil},
+		{"no control file", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"amqhlctl.lfh", "other.lfh"}, []string{"log control file: no"}, nil},
 		{"archive", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}}, []string{"LogManagement=Manual", archiveMode}, nil, nil},
 		{"archive without chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, noMember, extents, "mqm:mqm -rw-rw-r--",
-			">>> CTL PAY.1: dspmq ", authorities + "\tinq\n\tconnect\n\tdsp\n>>> CTL PAY.1: dspmq "}, []string{"SET LOG, to: no"}, []string{mayArchive}},
+			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tconnect\n\tdsp\n>>> CTL PAY.1: dspmq "}, []string{"SET LOG authority: no"}, []string{grantChange}},
 		{"archive with chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, noMember, extents, "mqm:mqm -rw-rw-r--",
-			">>> CTL PAY.1: dspmq ", authorities + "\tinq\n\tchg\n>>> CTL PAY.1: dspmq "}, nil, nil},
+			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tchg\n>>> CTL PAY.1: dspmq "}, nil, nil},
 		{"archive, not shown", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, noMember, extents, "mqm:mqm -rw-rw-r--"},
-			[]string{"SET LOG, to: unknown"}, nil},
-		{"mqs.ini closed", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{ask("FILE PAY.1: /var/mqm/mqs.ini"), ">>> CTL PAY.1: dspmqinf PAY.1"}, nil, nil},
-		{"mqs.ini without it", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"Name=PAY.1", "Name=OTHER"}, []string{"mqs.ini or dspmqinf: unknown"}, nil},
+			[]string{"SET LOG authority: unknown"}, nil},
+		{"dspmqinf instead of mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{header("FILE PAY.1: /var/mqm/mqs.ini"), ">>> CTL PAY.1: dspmqinf PAY.1"}, nil, nil},
+		{"no stanza in mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"Name=PAY.1", "Name=OTHER"}, []string{"data directory from: unknown"}, nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			rows := prunable(t, test.needs, test.changes...)
-			if got := verdicts(rows); !slices.Equal(got, test.missing) {
-				t.Errorf("missing %q, want %q\n%+v", got, test.missing, notYes(rows))
+			results := runChecks(t, test.needs, test.changes...)
+			if got := failures(results); !slices.Equal(got, test.missing) {
+				t.Errorf("missing %q, want %q\n%+v", got, test.missing, notPassed(results))
 			}
-			if got := grants(rows); !slices.Equal(got, test.grants) {
+			if got := grants(results); !slices.Equal(got, test.grants) {
 				t.Errorf("grants %q, want %q", got, test.grants)
 			}
 		})
 	}
 }
 
-// What the queue manager itself removes needs no right to delete.
-func TestCheckHostNeedsNoDelete(t *testing.T) {
+// mqhk needs no delete permission if the queue manager manages its extents.
+func TestCheckSelfManagedLog(t *testing.T) {
 	for name, test := range map[string]struct {
 		changes []string
-		says    string
+		want    string
 	}{
 		"automatic":  {[]string{"LogManagement=Manual", "LogManagement=Automatic"}, "LogManagement=Automatic"},
 		"archive":    {[]string{"LogManagement=Manual", archiveMode}, archiveMode},
@@ -180,94 +181,93 @@ func TestCheckHostNeedsNoDelete(t *testing.T) {
 		"circular":   {[]string{"LINEAR", "CIRCULAR", "S0000112.LOG", " ", "S0000104.LOG", " "}, "circular"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			rows := prunable(t, platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete}}, append(test.changes, memberOfMqm, noMember)...)
-			last := rows[len(rows)-1]
-			if last.Verdict != platform.Yes || !strings.Contains(last.What, "need not delete") || !strings.Contains(last.What, test.says) || len(notYes(rows)) > 0 {
-				t.Errorf("%+v\n%+v", last, notYes(rows))
+			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete}}, append(test.changes, memberOfMqm, noMember)...)
+			last := results[len(results)-1]
+			if last.Verdict != platform.Yes || !strings.Contains(last.What, "need not delete") || !strings.Contains(last.What, test.want) || len(notPassed(results)) > 0 {
+				t.Errorf("%+v\n%+v", last, notPassed(results))
 			}
 		})
 	}
 }
 
-// Why runmqsc did not answer decides what helps.
-func TestCheckHostWithoutStatus(t *testing.T) {
-	const question = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n"
-	whole := prunedHost[strings.Index(prunedHost, question):strings.Index(prunedHost, ">>> CTL PAY.1: dspmq -m")]
+// The grants depend on why runmqsc failed.
+func TestCheckStatusFailures(t *testing.T) {
+	const header = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n"
+	statusBlock := healthyHost[strings.Index(healthyHost, header):strings.Index(healthyHost, ">>> CTL PAY.1: dspmq -m")]
 	plan := platform.Needs{Uses: []platform.Use{platform.ForPlan}}
 	for name, test := range map[string]struct {
-		says, dspmq string
-		missing     []string
-		grants      []string
+		output, dspmq string
+		missing       []string
+		grants        []string
 	}{
 		"not authorised": {"AMQ8135E: Not authorized.", "Running",
-			[]string{"the queue manager: no", "it tells its: unknown"}, []string{mayShow, mayAsk}},
+			[]string{"queue manager status: no", "recovery points: unknown"}, []string{grantDisplay, grantConnect}},
 		"not authorised, in German": {"5724-H72 (C) Copyright\nAMQ8135E: Keine Berechtigung.", "Running",
-			[]string{"the queue manager: no", "it tells its: unknown"}, []string{mayShow, mayAsk}},
+			[]string{"queue manager status: no", "recovery points: unknown"}, []string{grantDisplay, grantConnect}},
 		"stopped": {"AMQ8146E: IBM MQ queue manager not available.", "Ended normally",
-			[]string{"the queue manager: no", "the queue manager: no", "it tells its: unknown"}, nil},
+			[]string{"queue manager status: no", "queue manager is: no", "recovery points: unknown"}, nil},
 		"no such queue manager": {"AMQ8118E: IBM MQ queue manager does not exist.", "Ended unexpectedly",
-			[]string{"the queue manager: no", "the queue manager: no", "it tells its: unknown"}, nil},
+			[]string{"queue manager status: no", "queue manager is: no", "recovery points: unknown"}, nil},
 		"standby": {"AMQ8146E: not available", "Running as standby",
-			[]string{"the queue manager: no", "the queue manager: no", "it tells its: unknown"}, nil},
+			[]string{"queue manager status: no", "queue manager is: no", "recovery points: unknown"}, nil},
 		"no runmqsc": {`exec: "runmqsc": executable file not found in $PATH`, "Running",
-			[]string{"the queue manager: no", "it tells its: unknown"}, nil},
-		"what nobody knows": {"AMQ9999E: what?", "Running",
-			[]string{"the queue manager: unknown", "it tells its: unknown"}, nil},
+			[]string{"queue manager status: no", "recovery points: unknown"}, nil},
+		"unrecognized message": {"AMQ9999E: what?", "Running",
+			[]string{"queue manager status: unknown", "recovery points: unknown"}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			rows := prunable(t, plan, whole, strings.Replace(question, ">>> ", ">>> ERROR ", 1)+test.says+"\n", "STATUS(Running)", "STATUS("+test.dspmq+")")
-			if got := verdicts(rows); !slices.Equal(got, test.missing) {
-				t.Errorf("missing %q, want %q\n%+v", got, test.missing, notYes(rows))
+			results := runChecks(t, plan, statusBlock, strings.Replace(header, ">>> ", ">>> ERROR ", 1)+test.output+"\n", "STATUS(Running)", "STATUS("+test.dspmq+")")
+			if got := failures(results); !slices.Equal(got, test.missing) {
+				t.Errorf("missing %q, want %q\n%+v", got, test.missing, notPassed(results))
 			}
-			if got := grants(rows); !slices.Equal(got, test.grants) {
+			if got := grants(results); !slices.Equal(got, test.grants) {
 				t.Errorf("grants %q, want %q", got, test.grants)
 			}
 		})
 	}
 }
 
-// Where nothing is answered nothing is known, and nothing is granted.
-func TestCheckHostSilent(t *testing.T) {
-	rows, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, says{}, platform.Needs{})
-	if err != nil || len(rows) < 20 || len(grants(rows)) > 0 {
-		t.Errorf("%v, %d rows, grants %q", err, len(rows), grants(rows))
+func TestCheckWithoutResponses(t *testing.T) {
+	results, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, fakeSystem{}, platform.Needs{})
+	if err != nil || len(results) < 20 || len(grants(results)) > 0 {
+		t.Errorf("%v, %d results, grants %q", err, len(results), grants(results))
 	}
-	for _, row := range rows {
-		if row.Verdict != platform.Unknown {
-			t.Errorf("%+v", row)
+	for _, result := range results {
+		if result.Verdict != platform.Unknown {
+			t.Errorf("%+v", result)
 		}
 	}
 }
 
-func TestReadIdentity(t *testing.T) {
-	for printed, want := range map[string]identity{
-		"uid=1001(mqhk) gid=1001(mqhk) groups=1001(mqhk),999(mqm)\n": {known: true, user: "1001", name: "mqhk", group: "mqhk", groups: []string{"1001", "mqhk", "1001", "mqhk", "999", "mqm"}},
-		"uid=1001 gid=0(root)": {known: true, user: "1001", name: "1001", group: "root", groups: []string{"0", "root"}},
-		"uid=5(a) gid=6(b) groups=7(c), 8(d) context=unconfined_u:unconfined_r:x=9(e)": {known: true, user: "5", name: "a", group: "b", groups: []string{"6", "b", "7", "c", "8", "d"}},
+func TestParseIdentity(t *testing.T) {
+	for output, want := range map[string]identity{
+		"uid=1001(mqhk) gid=1001(mqhk) groups=1001(mqhk),999(mqm)\n": {isKnown: true, uid: "1001", name: "mqhk", primaryGroup: "mqhk", groups: []string{"1001", "mqhk", "1001", "mqhk", "999", "mqm"}},
+		"uid=1001 gid=0(root)": {isKnown: true, uid: "1001", name: "1001", primaryGroup: "root", groups: []string{"0", "root"}},
+		"uid=5(a) gid=6(b) groups=7(c), 8(d) context=unconfined_u:unconfined_r:x=9(e)": {isKnown: true, uid: "5", name: "a", primaryGroup: "b", groups: []string{"6", "b", "7", "c", "8", "d"}},
 		"id: cannot find name":                {},
-		"uid=1001(r\x00\x7ft) gid=1001(mqhk)": {}, // what holds a control character is no name
+		"uid=1001(r\x00\x7ft) gid=1001(mqhk)": {}, // unprintable
 		"uid=1001(mqhk) gid=1001(a\u202eb)":   {},
 		"uid=1001(mqhk) gid=1001(\xff)":       {},
 		"":                                    {},
 	} {
-		if got := readIdentity(printed); got.known != want.known || got.user != want.user || got.name != want.name || got.group != want.group || !slices.Equal(got.groups, want.groups) {
-			t.Errorf("%q: %+v", printed, got)
+		if got := parseIdentity(output); got.isKnown != want.isKnown || got.uid != want.uid || got.name != want.name || got.primaryGroup != want.primaryGroup || !slices.Equal(got.groups, want.groups) {
+			t.Errorf("%q: %+v", output, got)
 		}
 	}
 }
 
-// FuzzCheckHost reads answers of any system: what can't be read is not there.
+// No response may lead to an empty or unprintable grant.
 func FuzzCheckHost(f *testing.F) {
 	for _, seed := range []string{"uid=0(root)", "active 1 x a:b drwx", `"a b" 1 2 3 4`, "\"", "QueueManager:\n Name=PAY.1\n DataPath=/\n", "QMNAME(PAY.1) LOGPATH(/)"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, body string) {
-		rows, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "PAY.1", Platform: mq.Multiplatforms}, says{"": body}, platform.Needs{})
+		results, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "PAY.1", Platform: mq.Multiplatforms}, fakeSystem{"": body}, platform.Needs{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, row := range rows {
-			for _, grant := range row.Grant {
+		for _, result := range results {
+			for _, grant := range result.Grant {
 				if !shell.Printable(grant) || grant == "" {
 					t.Errorf("%q", grant)
 				}
@@ -276,25 +276,25 @@ func FuzzCheckHost(f *testing.F) {
 	})
 }
 
-// grants gives the commands that a check asks for, each once.
-func grants(rows []platform.Checked) []string {
-	all := map[string]bool{}
-	for _, row := range rows {
-		for _, text := range row.Grant {
-			all[text] = true
+// grants returns the distinct grant commands of results, sorted.
+func grants(results []platform.Checked) []string {
+	set := map[string]bool{}
+	for _, result := range results {
+		for _, text := range result.Grant {
+			set[text] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(all))
+	return slices.Sorted(maps.Keys(set))
 }
 
-func notYes(rows []platform.Checked) []platform.Checked {
-	return slices.DeleteFunc(slices.Clone(rows), func(row platform.Checked) bool { return row.Verdict == platform.Yes })
+func notPassed(results []platform.Checked) []platform.Checked {
+	return slices.DeleteFunc(slices.Clone(results), func(result platform.Checked) bool { return result.Verdict == platform.Yes })
 }
 
-// says answers the queries that begin with one of its keys.
-type says map[string]string
+// fakeSystem maps a query prefix to its response.
+type fakeSystem map[string]string
 
-func (s says) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (s fakeSystem) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	for prefix, body := range s {
 		if strings.HasPrefix(q.Text, prefix) {
 			return mq.Answer{Body: []byte(body)}, nil

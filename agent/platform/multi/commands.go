@@ -13,10 +13,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Commands gives the statements of an action on a log extent, whose
-// object is its full path. An archive has none: only what mqhk read, wrote and
-// read back has a manifest, and without one the next plan knows of no copy and
-// nothing brings the extent back.
+// Commands returns the commands for an action on an extent, whose object is its absolute
+// path. There are none for an archive action: only a copy that mqhk wrote and verified
+// has a manifest, and without one it cannot be found or restored.
 func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugins.Command, error) {
 	if action.Kind == plugins.KindMarkArchived {
 		c, err := markArchivedCommand(action.Segment)
@@ -38,26 +37,26 @@ func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugin
 	case plugins.KindArchive:
 		return nil, nil
 	default:
-		return nil, fmt.Errorf("%s %s: there is no statement for it on %s", action.Kind, action.Object, mq.Multiplatforms)
+		return nil, fmt.Errorf("%s %s: %s has no command for this action", action.Kind, action.Object, mq.Multiplatforms)
 	}
 }
 
-// checkExtentPath wants an absolute path of the segment's own file.
+// checkExtentPath requires the action's object to be the absolute path of its segment.
 func checkExtentPath(action plugins.Action) error {
 	kind, _, err := mq.ParseExtent(action.Segment.Name)
-	full := action.Object
-	if mq.IsWindowsPath(full) { // drop the drive, or one backslash of a UNC prefix
-		full = strings.ReplaceAll(strings.TrimPrefix(full[1:], ":"), `\`, "/")
+	absolute := action.Object
+	if mq.IsWindowsPath(absolute) { // drop the drive, or one backslash of a UNC prefix
+		absolute = strings.ReplaceAll(strings.TrimPrefix(absolute[1:], ":"), `\`, "/")
 	}
-	folder, name := path.Split(full)
+	dir, name := path.Split(absolute)
 	switch {
 	case err != nil:
 	case kind != mq.LogExtent:
 		err = fmt.Errorf("%s is kept by the queue manager for reuse", action.Segment.Name)
-	case name != action.Segment.Name || !path.IsAbs(full) || path.Clean(full) != full || folder == "/":
-		err = fmt.Errorf("%q is no full path of %s", action.Object, action.Segment.Name)
+	case name != action.Segment.Name || !path.IsAbs(absolute) || path.Clean(absolute) != absolute || dir == "/":
+		err = fmt.Errorf("%q is not an absolute path to %s", action.Object, action.Segment.Name)
 	case !shell.Printable(action.Object):
-		err = fmt.Errorf("%q holds a character that can't be shown", action.Object)
+		err = fmt.Errorf("%q contains an unprintable character", action.Object)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", action.Kind, err)
@@ -65,10 +64,9 @@ func checkExtentPath(action plugins.Action) error {
 	return nil
 }
 
-// shellLine writes a command as a shell reads it back; empty when one of its
-// words can't be shown.
-func shellLine(words ...string) string {
-	line, _ := shell.Line(words...)
+// shellLine returns a quoted command line, or "" if an argument is unprintable.
+func shellLine(args ...string) string {
+	line, _ := shell.Line(args...)
 	return line
 }
 
@@ -84,16 +82,15 @@ func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plu
 	return nil, nil
 }
 
-// markArchivedCommand gives what tells a queue manager that a copy of an
-// extent is kept. It is for an S file: R names are refused by the queue manager
-// too.
+// markArchivedCommand returns SET LOG ARCHIVED for an S file. Like the queue manager, it
+// rejects R files.
 func markArchivedCommand(id recovery.SegmentID) (plugins.Command, error) {
 	kind, _, err := mq.ParseExtent(id.Name)
 	if err == nil && kind != mq.LogExtent {
 		err = fmt.Errorf("%s is kept by the queue manager for reuse", id.Name)
 	}
 	if err != nil {
-		return plugins.Command{}, fmt.Errorf("there is nothing to report of it: %w", err)
+		return plugins.Command{}, fmt.Errorf("cannot mark it as archived: %w", err)
 	}
 	command := mqsc.Command{Verb: "SET", Params: []mqsc.Param{{Keyword: "LOG"}, {Keyword: "ARCHIVED", Values: []string{strings.ToUpper(id.Name)}}}}
 	return plugins.Command{Language: mq.MQSC, QueueManager: id.QueueManager, Text: command.String()}, nil

@@ -14,9 +14,9 @@ func extentAction(kind plugins.Kind, object, name string) plugins.Action {
 	return plugins.Action{Kind: kind, QueueManager: "QM.1", Object: object, Segment: recovery.SegmentID{QueueManager: "QM.1", Name: name}}
 }
 
-// A copy has no statement: of one that a person made there would be no manifest,
-// so that the next plan would call its extent lost.
-func TestExtentStatements(t *testing.T) {
+// An archive action has no command: a manual copy would have no manifest, so the next
+// plan would report the extent as missing.
+func TestScriptCommands(t *testing.T) {
 	disk := connect.Store{Kind: "directory"}
 	const path = "/var/mqm/log/QM!1/active/S0000127.LOG"
 	for name, test := range map[string]struct {
@@ -27,8 +27,8 @@ func TestExtentStatements(t *testing.T) {
 		"delete": {extentAction(plugins.KindDelete, path, "S0000127.LOG"), disk, "CTL rm -- '" + path + "'"},
 		"mark-archived": {extentAction(plugins.KindMarkArchived, "S0000127.LOG", "S0000127.LOG"), disk,
 			"MQSC SET LOG ARCHIVED(S0000127.LOG)"},
-		"archive":    {extentAction(plugins.KindArchive, path, "S0000127.LOG"), disk, ""},
-		"the site's": {extentAction(plugins.KindArchive, path, "S0000127.LOG"), connect.Store{Kind: "external"}, ""},
+		"archive":        {extentAction(plugins.KindArchive, path, "S0000127.LOG"), disk, ""},
+		"external store": {extentAction(plugins.KindArchive, path, "S0000127.LOG"), connect.Store{Kind: "external"}, ""},
 	} {
 		commands, err := (Driver{}).Commands(test.action, false, test.store)
 		var lines []string
@@ -41,7 +41,7 @@ func TestExtentStatements(t *testing.T) {
 	}
 }
 
-func TestExtentStatementsRefuse(t *testing.T) {
+func TestScriptCommandsRejectInvalidActions(t *testing.T) {
 	for _, action := range []plugins.Action{
 		extentAction(plugins.KindDelete, "S0000127.LOG", "S0000127.LOG"),
 		extentAction(plugins.KindDelete, "active/S0000127.LOG", "S0000127.LOG"),
@@ -51,7 +51,7 @@ func TestExtentStatementsRefuse(t *testing.T) {
 		extentAction(plugins.KindDelete, "/log\n/S0000127.LOG", "S0000127.LOG"),
 		extentAction(plugins.KindDelete, "/log/R0000127.LOG", "R0000127.LOG"),
 		extentAction(plugins.KindArchive, "/log/amqhlctl.lfh", "amqhlctl.lfh"),
-		extentAction(plugins.KindMarkArchived, "", "R0000127.LOG"), // case 36
+		extentAction(plugins.KindMarkArchived, "", "R0000127.LOG"), // kept for reuse
 		extentAction(plugins.KindMarkArchived, "", "S0000127.LOG) X("),
 	} {
 		if commands, err := (Driver{}).Commands(action, false, connect.Store{Kind: "directory"}); err == nil || len(commands) > 0 {

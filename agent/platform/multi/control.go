@@ -11,42 +11,40 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 )
 
-// shown are the control commands that are asked, none of which prints message
-// bodies, and id, which tells who asks.
-var shown = []string{"dspmq", "dspmqver", "dspmqinf", "dspmqinst", "dspmqtrn", "dspmqfls", "id"}
+// allowedQueryCommands lists the programs that a query may run. None of them prints
+// message bodies.
+var allowedQueryCommands = []string{"dspmq", "dspmqver", "dspmqinf", "dspmqinst", "dspmqtrn", "dspmqfls", "id"}
 
-// managerNamed finds the queue managers that dspmq names.
-var managerNamed = regexp.MustCompile(`\bQMNAME\(([^)]*)\)`)
+var qmnamePattern = regexp.MustCompile(`\bQMNAME\(([^)]*)\)`)
 
-// control has a display among the control commands run. An exit code other than
-// 0 is *failure.
-func (m *machine) control(ctx context.Context, queueManager, text string) ([]byte, error) {
-	words, err := classify.ControlWords(text)
+// runControl runs a read-only control command. A nonzero exit code is a
+// [*connect.ExitError].
+func (s *session) runControl(ctx context.Context, queueManager, text string) ([]byte, error) {
+	args, err := classify.ControlWords(text)
 	if err != nil {
 		return nil, err
 	}
-	name := strings.ToLower(words[0])
-	if !slices.Contains(shown, name) {
-		return nil, errUnanswered
+	name := strings.ToLower(args[0])
+	if !slices.Contains(allowedQueryCommands, name) {
+		return nil, errUnsupportedQuery
 	}
-	result, err := m.host.Exec.Run(ctx, append([]string{name}, words[1:]...), nil)
+	result, err := s.host.Exec.Run(ctx, append([]string{name}, args[1:]...), nil)
 	switch {
 	case err != nil:
 		return nil, err
 	case result.ExitCode != 0:
 		return nil, connect.NewExitError(result)
-	case name == "dspmq" && slices.Contains(words, queueManager):
-		return result.Stdout, aboutNoOther(result.Stdout, queueManager)
+	case name == "dspmq" && slices.Contains(args, queueManager):
+		return result.Stdout, checkQMNames(result.Stdout, queueManager)
 	}
 	return result.Stdout, nil
 }
 
-// aboutNoOther refuses what dspmq prints when it was asked for one queue manager
-// and names another.
-func aboutNoOther(output []byte, queueManager string) error {
-	for _, named := range managerNamed.FindAllSubmatch(output, -1) {
-		if string(named[1]) != queueManager {
-			return fmt.Errorf("the answer is about queue manager %q, not %s", named[1], queueManager)
+// checkQMNames returns an error if the output of dspmq names another queue manager.
+func checkQMNames(output []byte, queueManager string) error {
+	for _, match := range qmnamePattern.FindAllSubmatch(output, -1) {
+		if string(match[1]) != queueManager {
+			return fmt.Errorf("the response is about queue manager %q, not %s", match[1], queueManager)
 		}
 	}
 	return nil

@@ -30,8 +30,8 @@ func (Driver) Info() platform.Info {
 }
 
 // Observe reads the queue manager's status and log directory.
-func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	facts, err := multi.ReadExtents(ctx, asker, target)
+func (Driver) Observe(ctx context.Context, querier mq.Asker, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
+	facts, err := multi.ReadExtents(ctx, querier, target)
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
@@ -44,7 +44,7 @@ func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, _ p
 	}
 	// If another host runs the queue manager, that host is writing this log.
 	if facts.Log.Host != multi.HostRunning && facts.Log.Host != multi.HostEnded {
-		s.NotLocal = cmp.Or(facts.Log.NotHere, "nothing tells where it runs")
+		s.NotLocal = cmp.Or(facts.Log.NotHere, "cannot determine where it runs")
 	}
 	for _, f := range facts.Foreign {
 		s.Foreign[f.Name] = true
@@ -76,10 +76,10 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 }
 
 // Preflight tests the user, the queries of a plan and the file permissions.
-func (Driver) Preflight(ctx context.Context, asker mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
-	h := &hostCheck{ctx: ctx, target: target, reader: asker, needs: needs, answers: map[mq.Question]told{}}
-	h.learn()
-	h.facts()
-	h.authorities()
-	return h.rows
+func (Driver) Preflight(ctx context.Context, querier mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
+	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs, cache: map[mq.Question]cachedResponse{}}
+	c.gather()
+	c.checkQueries()
+	c.checkPermissions()
+	return c.results
 }

@@ -13,57 +13,58 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// ErrManaged says that only the queue manager removes its extents.
-var ErrManaged = errors.New("only the queue manager removes its extents")
+// errSelfManaged means that mqhk must not change the log's extents.
+var errSelfManaged = errors.New("the queue manager manages its extents itself")
 
-// place is the log of one queue manager, as the writer itself learned it.
-type place struct {
+// logDir is the open log directory of one queue manager. The writer locates it
+// independently of the plan.
+type logDir struct {
 	connect.Dir
-	path     string // of the extents
+	path     string
 	settings mqini.LogSettings
 }
 
-// place learns where the extents of a queue manager are, and opens their folder:
-// from DISPLAY QMSTATUS, and from qm.ini, which must not say anything else.
-// Where the queue manager does not answer, as when it has ended, qm.ini alone
-// says it. The folder is never built from the queue manager's name.
-func (m *machine) place(ctx context.Context, queueManager string) (*place, error) {
-	settings, err := m.logSettings(ctx, queueManager)
+// openLogDir locates and opens the directory of the extents. LOGPATH and qm.ini must
+// agree; if the queue manager does not respond, qm.ini alone is used. The path is never
+// derived from the queue manager's name.
+func (s *session) openLogDir(ctx context.Context, queueManager string) (*logDir, error) {
+	settings, err := s.readLogSettings(ctx, queueManager)
 	if err != nil {
-		return nil, fmt.Errorf("the log of queue manager %s is not known: %w", queueManager, err)
+		return nil, fmt.Errorf("cannot locate the log of queue manager %s: %w", queueManager, err)
 	}
-	_, _ = m.refresh(ctx, queueManager) // qm.ini alone may say it
+	_, _ = s.refreshStatus(ctx, queueManager) // on failure, qm.ini is used
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	told := m.newest(queueManager)
-	written := settings.Path
-	where := told.path
+	status := s.latestStatus(queueManager)
+	configured := settings.Path
+	dirPath := status.path
 	switch {
-	case !written.Known() && where == "":
-		return nil, fmt.Errorf("the log of queue manager %s is not known: neither LOGPATH nor LogPath says where it is", queueManager)
-	case where == "":
-		where = written.Value
-	case written.Known() && !m.sameLog(where, written.Value):
-		return nil, fmt.Errorf("%w: LOGPATH is %s, LogPath in qm.ini %s", connect.ErrNotLogDir, where, written.Value)
+	case !configured.Known() && dirPath == "":
+		return nil, fmt.Errorf("cannot locate the log of queue manager %s: neither LOGPATH nor LogPath is set", queueManager)
+	case dirPath == "":
+		dirPath = configured.Value
+	case configured.Known() && !s.sameLog(dirPath, configured.Value):
+		return nil, fmt.Errorf("%w: LOGPATH is %s but LogPath in qm.ini is %s", connect.ErrNotLogDir, dirPath, configured.Value)
 	}
-	where = mqini.ActiveFolder(where)
-	open, err := m.host.Files.OpenDir(ctx, where)
+	dirPath = mqini.ActiveFolder(dirPath)
+	dir, err := s.host.Files.OpenDir(ctx, dirPath)
 	if err != nil {
 		return nil, fmt.Errorf("opening the log of queue manager %s: %w", queueManager, err)
 	}
-	if err := open.Verify(ctx, logControl); err != nil {
-		return nil, errors.Join(err, open.Close())
+	if err := dir.Verify(ctx, logControlFile); err != nil {
+		return nil, errors.Join(err, dir.Close())
 	}
-	return &place{open, where, settings}, nil
+	return &logDir{dir, dirPath, settings}, nil
 }
 
-// sameLog compares two paths of a log, on this machine with links resolved.
-func (m *machine) sameLog(a, b string) bool {
+// sameLog reports whether two paths denote the same log. It resolves symbolic links if
+// the host is local.
+func (s *session) sameLog(a, b string) bool {
 	if mqini.SameLog(a, b) {
 		return true
 	}
-	if !m.isLocal {
+	if !s.isLocal {
 		return false
 	}
 	realA, errA := filepath.EvalSymlinks(mqini.ActiveFolder(a))
@@ -71,129 +72,126 @@ func (m *machine) sameLog(a, b string) bool {
 	return errA == nil && errB == nil && realA == realB
 }
 
-// refresh asks the queue manager what it says of its log now. That it does not
-// answer leaves what it said before.
-func (m *machine) refresh(ctx context.Context, queueManager string) (said mqsc.Answer, err error) {
-	for _, question := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QMSTATUS LOG"} {
-		limited, cancel := context.WithTimeout(ctx, m.host.Timeout)
-		_, said, err = m.runmqsc(limited, queueManager, question)
+// refreshStatus queries the log status. On failure the cached status remains.
+func (s *session) refreshStatus(ctx context.Context, queueManager string) (parsed mqsc.Answer, err error) {
+	for _, query := range []string{queryStatus, queryLogStatus} {
+		queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)
+		_, parsed, err = s.runmqsc(queryCtx, queueManager, query)
 		cancel()
 		var failed *connect.ExitError
 		if !errors.As(err, &failed) || !failed.Rejected {
 			break
 		}
 	}
-	return said, err
+	return parsed, err
 }
 
-// logSettings reads the Log stanza of the queue manager's qm.ini, which mqs.ini
-// or dspmqinf leads to.
-func (m *machine) logSettings(ctx context.Context, queueManager string) (mqini.LogSettings, error) {
-	limited, cancel := context.WithTimeout(ctx, m.host.Timeout)
+// readLogSettings reads the Log stanza of the queue manager's qm.ini.
+func (s *session) readLogSettings(ctx context.Context, queueManager string) (mqini.LogSettings, error) {
+	queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)
 	defer cancel()
-	data, err := m.dataFolder(limited, queueManager)
+	data, err := s.findDataDir(queryCtx, queueManager)
 	if err != nil {
 		return mqini.LogSettings{}, err
 	}
-	body, err := m.host.Files.ReadFile(limited, path.Join(filepath.ToSlash(data), "qm.ini"))
+	body, err := s.host.Files.ReadFile(queryCtx, path.Join(filepath.ToSlash(data), "qm.ini"))
 	if err != nil {
 		return mqini.LogSettings{}, err
 	}
 	return mqini.Log(mqini.Parse(body)), nil
 }
 
-// mqsIni gives the path of mqs.ini.
-func (m *machine) mqsIni() string {
-	return path.Join(filepath.ToSlash(m.host.DataRoot), "mqs.ini")
+func (s *session) mqsIniPath() string {
+	return path.Join(filepath.ToSlash(s.host.DataRoot), "mqs.ini")
 }
 
-// dataFolder gives the folder of a queue manager's data.
-func (m *machine) dataFolder(ctx context.Context, queueManager string) (string, error) {
-	body, err := m.host.Files.ReadFile(ctx, m.mqsIni())
+// findDataDir returns the queue manager's data directory from mqs.ini, or else from
+// dspmqinf.
+func (s *session) findDataDir(ctx context.Context, queueManager string) (string, error) {
+	body, err := s.host.Files.ReadFile(ctx, s.mqsIniPath())
 	if err == nil {
 		var data string
-		if data, err = dataIn(body, queueManager); err == nil {
+		if data, err = parseDataDir(body, queueManager); err == nil {
 			return data, nil
 		}
 	}
-	printed, again := m.control(ctx, queueManager, "dspmqinf "+queueManager)
-	if again == nil {
+	output, commandErr := s.runControl(ctx, queueManager, "dspmqinf "+queueManager)
+	if commandErr == nil {
 		var data string
-		if data, again = dataIn(printed, queueManager); again == nil {
+		if data, commandErr = parseDataDir(output, queueManager); commandErr == nil {
 			return data, nil
 		}
 	}
-	return "", errors.Join(err, again)
+	return "", errors.Join(err, commandErr)
 }
 
-func dataIn(body []byte, queueManager string) (string, error) {
+func parseDataDir(body []byte, queueManager string) (string, error) {
 	manager, err := mqini.FindManager(mqini.Parse(body), queueManager)
 	if err != nil {
 		return "", err
 	}
 	data, ok := manager.DataDir()
 	if !ok {
-		return "", fmt.Errorf("the stanza of queue manager %s does not say where its data is", queueManager)
+		return "", fmt.Errorf("the stanza of queue manager %s does not name its data directory", queueManager)
 	}
 	return data, nil
 }
 
-// pruned tells whether somebody other than the queue manager may remove its
-// extents: only of a linear log under LogManagement=Manual, which is the default
-// and what releases before 9.0.2 do.
-func (p *place) pruned(told reading) error {
-	kind, management := p.settings.Type, p.settings.Management
+// requireManual returns an error unless the log is linear with LogManagement=Manual,
+// which is the default and the only mode before 9.0.2. In other modes only the queue
+// manager may delete extents.
+func (dir *logDir) requireManual(status logStatus) error {
+	kind, management := dir.settings.Type, dir.settings.Management
 	switch {
-	case told.logType != "" && told.logType != string(mqini.Linear):
-		return fmt.Errorf("%w: LOGTYPE(%s)", ErrManaged, told.logType)
-	case told.logType == "" && !kind.Known():
-		return errors.New("neither LOGTYPE nor qm.ini says what type of log it is")
+	case status.logType != "" && status.logType != string(mqini.Linear):
+		return fmt.Errorf("%w: LOGTYPE(%s)", errSelfManaged, status.logType)
+	case status.logType == "" && !kind.Known():
+		return errors.New("the log type is in neither LOGTYPE nor qm.ini")
 	case kind.Known() && kind.Value != mqini.Linear:
-		return fmt.Errorf("%w: LogType=%s", ErrManaged, kind.Value)
+		return fmt.Errorf("%w: LogType=%s", errSelfManaged, kind.Value)
 	case management.Known() && management.Value != mqini.Manual:
-		return fmt.Errorf("%w: LogManagement=%s", ErrManaged, management.Value)
+		return fmt.Errorf("%w: LogManagement=%s", errSelfManaged, management.Value)
 	case management.State == mqini.Unclear:
-		return errors.New("LogManagement in qm.ini is unclear")
+		return errors.New("LogManagement in qm.ini is ambiguous")
 	}
 	return nil
 }
 
-// complete tells whether an extent is one of the log's own, complete, and no
-// longer written, by the newest reading of the current one. Where the queue
-// manager tells none, as on a policy that trusts the error log, the second key's
-// own reading stands alone.
-func complete(name string, told reading) (int, error) {
+// requireComplete returns the number of an extent if it is an S file older than CURRLOG.
+// If the queue manager reports no CURRLOG, as when a policy trusts the error log, only
+// the deletion guard protects the current extent.
+func requireComplete(name string, status logStatus) (int, error) {
 	kind, number, err := mq.ParseExtent(name)
 	switch {
 	case err != nil:
 		return 0, err
 	case kind != mq.LogExtent:
 		return 0, fmt.Errorf("%s is kept by the queue manager for reuse", name)
-	case told.current == "":
+	case status.current == "":
 		return number, nil
 	}
-	_, current, err := mq.ParseExtent(told.current)
+	_, current, err := mq.ParseExtent(status.current)
 	if err != nil {
-		return 0, fmt.Errorf("CURRLOG(%s): %w", told.current, err)
+		return 0, fmt.Errorf("CURRLOG(%s): %w", status.current, err)
 	}
 	if mq.ExtentDistance(number, current) <= 0 {
-		return 0, fmt.Errorf("%s is not complete: CURRLOG(%s) is being written", name, told.current)
+		return 0, fmt.Errorf("%s is not complete: CURRLOG(%s) is being written", name, status.current)
 	}
 	return number, nil
 }
 
-// before tells whether an extent lies before the restart point: what a restart
-// reads stays on the system, whatever a policy promises.
-func before(number int, told reading) error {
-	if told.restart == "" {
+// requireBeforeRestart returns an error unless an extent is older than RECLOG. Extents
+// needed for a restart are kept regardless of policy.
+func requireBeforeRestart(number int, status logStatus) error {
+	if status.restart == "" {
 		return nil
 	}
-	_, restart, err := mq.ParseExtent(told.restart)
+	_, restart, err := mq.ParseExtent(status.restart)
 	if err != nil {
-		return fmt.Errorf("RECLOG(%s): %w", told.restart, err)
+		return fmt.Errorf("RECLOG(%s): %w", status.restart, err)
 	}
 	if mq.ExtentDistance(number, restart) <= 0 {
-		return fmt.Errorf("%s is read by a restart: RECLOG(%s)", mq.ExtentName(number), told.restart)
+		return fmt.Errorf("%s is required for a restart: RECLOG(%s)", mq.ExtentName(number), status.restart)
 	}
 	return nil
 }

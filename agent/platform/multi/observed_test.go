@@ -12,12 +12,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// What is observed over the connection is enough to decide from, and the
-// extents that may go are those that the writer deletes: case 18.
-func TestObserved(t *testing.T) {
-	either(t, case18(), func(t *testing.T, s *station) {
+// The writer can delete exactly the extents that an observation over the same connection
+// finds eligible.
+func TestObserveThenRemove(t *testing.T) {
+	forEachFSUnlessShort(t, defaultManager(), func(t *testing.T, s *fixture) {
 		target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
-		reader, err := s.dial.Reader(t.Context())
+		reader, err := s.dialer.Reader(t.Context())
 		s.must(err)
 		facts, err := multi.ReadExtents(t.Context(), reader, target)
 		s.must(err)
@@ -29,10 +29,10 @@ func TestObserved(t *testing.T) {
 		if facts.Log.Directory != s.log || facts.Log.Type != multi.Linear || facts.Log.Management != multi.Manual || facts.Log.Size == 0 {
 			t.Errorf("%+v", facts.Log)
 		}
-		promise := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-		decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, promise)
-		w := s.gated()
-		gone := 0
+		rule := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+		decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule)
+		w := s.gatedWriter()
+		deleted := 0
 		for _, manager := range decision.Managers {
 			for i, segment := range manager.Inventory.Segments {
 				if !manager.Verdicts[i].Kind.Goes() {
@@ -41,18 +41,17 @@ func TestObserved(t *testing.T) {
 				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: segment.ID, Fingerprint: segment.Fingerprint}); state != plugins.Done {
 					t.Errorf("%s: %v", segment.ID, err)
 				}
-				gone++
+				deleted++
 			}
 		}
-		if names := s.names(); gone != 12 || len(names) != 19 || names[0] != "S0000112.LOG" {
-			t.Errorf("%d gone, left: %q", gone, names)
+		if names := s.names(); deleted != 12 || len(names) != 19 || names[0] != "S0000112.LOG" {
+			t.Errorf("%d deleted, remaining: %q", deleted, names)
 		}
 	})
 }
 
-// A log that only the queue manager prunes, or that is not here, lets nothing
-// go.
-func TestObservedWithoutDeletes(t *testing.T) {
+// No extent is eligible if the queue manager manages its log or is not running here.
+func TestObserveFindsNothingEligible(t *testing.T) {
 	for name, m := range map[string]fakemq.Manager{
 		"automatic": {Management: "Automatic"}, "archive": {Management: "Archive"}, "circular": {LogType: "CIRCULAR"},
 		"ended": {Ended: true}, "standby": {Status: "Running as standby", Ended: true},
@@ -61,16 +60,16 @@ func TestObservedWithoutDeletes(t *testing.T) {
 			continue
 		}
 		m.Name, m.First, m.Current, m.Restart, m.Media = "QM1", 100, 130, 112, 120
-		s := newStation(t, m)
-		reader, err := s.dial.Reader(t.Context())
+		s := newFixture(t, m)
+		reader, err := s.dialer.Reader(t.Context())
 		s.must(err)
 		facts, err := multi.ReadExtents(t.Context(), reader, mq.Target{Name: s.name, Platform: mq.Multiplatforms})
 		s.must(err)
-		promise := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
-		for _, manager := range recovery.Decide([]recovery.Inventory{facts.Inventory}, promise).Managers {
+		rule := recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
+		for _, manager := range recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers {
 			for i, v := range manager.Verdicts {
 				if v.Kind.Goes() {
-					t.Errorf("%s: %s goes", name, manager.Inventory.Segments[i].ID)
+					t.Errorf("%s: %s is eligible", name, manager.Inventory.Segments[i].ID)
 				}
 			}
 		}

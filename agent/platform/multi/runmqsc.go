@@ -15,159 +15,154 @@ import (
 
 // The exit codes of runmqsc.
 const (
-	allDone    = 0
-	someFailed = 10
+	exitSuccess       = 0
+	exitCommandFailed = 10
 )
 
-// What runmqsc prints around its answers, in English. The first names the queue
-// manager, the second stands behind the last answer (case 84: the banner and the
-// trailer).
+// Lines that runmqsc prints in English around its responses.
 var (
-	banner  = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
-	trailer = regexp.MustCompile(`(?im)^[ \t]*(?:one|no|[0-9]+) MQSC commands? read\.[ \t]*\r?$`)
-	// undone counts commands that were not carried out.
-	undone = regexp.MustCompile(`(?im)^[ \t]*(?:one|[0-9]+) (?:commands? ha(?:s|ve) a syntax error|valid MQSC commands? could not be processed)\.`)
-	anyID  = regexp.MustCompile(`\bAMQ[0-9]{4}`)
-	// around is what it prints before it does anything, and blank lines.
-	around = regexp.MustCompile(`(?m)^(?:5724-.*|[ \t]*Starting MQSC for queue manager .*|[ \t]*)\r?\n`)
+	bannerPattern  = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
+	trailerPattern = regexp.MustCompile(`(?im)^[ \t]*(?:one|no|[0-9]+) MQSC commands? read\.[ \t]*\r?$`)
+	// failedCountPattern matches a nonzero count of failed commands.
+	failedCountPattern = regexp.MustCompile(`(?im)^[ \t]*(?:one|[0-9]+) (?:commands? ha(?:s|ve) a syntax error|valid MQSC commands? could not be processed)\.`)
+	// preamblePattern matches the copyright notice, the banner and blank lines.
+	preamblePattern = regexp.MustCompile(`(?m)^(?:5724-.*|[ \t]*Starting MQSC for queue manager .*|[ \t]*)\r?\n`)
 )
 
-// runmqsc has one MQSC command carried out and gives its answer, whole and this
-// queue manager's. What it refused is *failure.
+// runmqsc runs one MQSC command and returns its output, raw and parsed. A rejected
+// command is a [*connect.ExitError].
 //
-// The command goes in on standard input, in bindings mode: that is what every
-// level does. It is one command on one line, or on lines that continue each
-// other, as [classify.Classify] made sure.
-func (m *machine) runmqsc(ctx context.Context, queueManager, text string) (mq.Answer, mqsc.Answer, error) {
+// The command is passed on standard input in bindings mode, which every MQ version
+// supports. The caller must have used [classify.Classify] to ensure that text is a single
+// command.
+func (s *session) runmqsc(ctx context.Context, queueManager, text string) (mq.Answer, mqsc.Answer, error) {
 	input := strings.NewReader(text + "\nend\n")
-	result, err := m.host.Exec.Run(ctx, []string{"runmqsc", queueManager}, input)
-	answer := mq.Answer{Body: result.Stdout, At: m.host.Now()}
+	result, err := s.host.Exec.Run(ctx, []string{"runmqsc", queueManager}, input)
+	response := mq.Answer{Body: result.Stdout, At: s.host.Now()}
 	if err != nil {
-		return answer, mqsc.Answer{}, err
+		return response, mqsc.Answer{}, err
 	}
-	read := accepted
+	parse := parseChange
 	if class, _, _ := classify.Classify(mq.MQSC, text); class == classify.Display {
-		read = judge
+		parse = parseDisplay
 	}
-	said, err := read(queueManager, result)
+	parsed, err := parse(queueManager, result)
 	if err == nil {
-		m.notice(queueManager, said)
+		s.cacheStatus(queueManager, parsed)
 	}
-	return answer, said, err
+	return response, parsed, err
 }
 
-// judge reads what runmqsc printed in answer to a display: that nothing was found
-// is an answer. The error is *failure, or says why it is no answer.
-func judge(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
-	said, err := whole(queueManager, result)
+// parseDisplay parses the response to a display command. Finding no objects is not an
+// error.
+func parseDisplay(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
+	parsed, err := parseOutput(queueManager, result)
 	if err != nil {
-		return said, err
+		return parsed, err
 	}
-	trouble, found := troubleOf(said)
-	if !found && (result.ExitCode == allDone || said.NotFound()) {
-		return said, nil
+	cause, found := firstError(parsed)
+	if !found && (result.ExitCode == exitSuccess || parsed.NotFound()) {
+		return parsed, nil
 	}
-	return said, refused(result, said, trouble)
+	return parsed, rejection(result, parsed, cause)
 }
 
-// accepted reads what runmqsc printed in answer to a change. That nothing was
-// found is a no here, and where the queue manager said nothing at all nobody
-// knows what it did, whatever the exit code is: the ids of its yes to SET LOG are
-// not known for sure (reference, Multiplatforms 3.2 item 58).
-func accepted(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
-	said, err := whole(queueManager, result)
+// parseChange parses the response to a change. An object that was not found is a
+// rejection. A response without any message has an unknown outcome regardless of the exit
+// code, because the message IDs that confirm SET LOG are undocumented.
+func parseChange(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
+	parsed, err := parseOutput(queueManager, result)
 	if err != nil {
-		return said, err
+		return parsed, err
 	}
-	trouble, found := troubleOf(said)
+	cause, found := firstError(parsed)
 	switch {
-	case !found && said.NotFound():
-		return said, refused(result, said, said.Messages[0])
-	case found || result.ExitCode != allDone || undone.Match(result.Stdout):
-		return said, refused(result, said, trouble)
-	case len(said.Messages) == 0:
-		return said, errors.New("the queue manager said nothing: whether it did it is not known")
+	case !found && parsed.NotFound():
+		return parsed, rejection(result, parsed, parsed.Messages[0])
+	case found || result.ExitCode != exitSuccess || failedCountPattern.Match(result.Stdout):
+		return parsed, rejection(result, parsed, cause)
+	case len(parsed.Messages) == 0:
+		return parsed, errors.New("the queue manager returned no message, so the outcome is unknown")
 	}
-	return said, nil
+	return parsed, nil
 }
 
-// refused is what the queue manager did not do, with its messages and nothing of
-// what runmqsc prints around them.
-func refused(result connect.ExecResult, said mqsc.Answer, trouble mqsc.Message) *connect.ExitError {
+// rejection returns the error for a rejected command. Its output holds the queue
+// manager's messages without runmqsc's framing.
+func rejection(result connect.ExecResult, parsed mqsc.Answer, cause mqsc.Message) *connect.ExitError {
 	var body []byte
-	for _, message := range said.Messages {
-		body = append(append(body, sentence(message)...), '\n')
+	for _, message := range parsed.Messages {
+		body = append(append(body, formatMessage(message)...), '\n')
 		for _, line := range message.Lines {
-			if trailer.MatchString(line) {
+			if trailerPattern.MatchString(line) {
 				break
 			}
 			body = append(append(body, strings.TrimSpace(line)...), '\n')
 		}
 	}
-	return &connect.ExitError{Code: result.ExitCode, Message: sentence(trouble), MessageID: trouble.ID, Output: append(body, result.Stderr...), Rejected: true}
+	return &connect.ExitError{Code: result.ExitCode, Message: formatMessage(cause), MessageID: cause.ID, Output: append(body, result.Stderr...), Rejected: true}
 }
 
-// whole reads what runmqsc printed, if that is all, in English, and this queue
-// manager's.
-func whole(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
-	if result.ExitCode != allDone && result.ExitCode != someFailed {
+// parseOutput parses the output of runmqsc. It fails unless the output is complete, in
+// English and from the given queue manager.
+func parseOutput(queueManager string, result connect.ExecResult) (mqsc.Answer, error) {
+	if result.ExitCode != exitSuccess && result.ExitCode != exitCommandFailed {
 		failed := connect.NewExitError(result)
-		failed.Output = around.ReplaceAll(failed.Output, nil)
+		failed.Output = preamblePattern.ReplaceAll(failed.Output, nil)
 		return mqsc.Answer{}, failed
 	}
-	named := banner.FindSubmatch(result.Stdout)
+	banner := bannerPattern.FindSubmatch(result.Stdout)
 	switch {
-	case named == nil && anyID.Match(result.Stdout):
-		return mqsc.Answer{}, errors.New("the answer is not in English, and its words can't be trusted: runmqsc was told LC_ALL=C")
-	case named == nil:
-		return mqsc.Answer{}, errors.New("it is not what runmqsc prints: no line names the queue manager")
-	case string(named[1]) != queueManager:
-		return mqsc.Answer{}, fmt.Errorf("queue manager %q answered, not %s", named[1], queueManager)
-	case !trailer.Match(result.Stdout):
-		return mqsc.Answer{}, errors.New("the answer is not whole: the count of the commands at its end is missing")
+	case banner == nil && messageIDPattern.Match(result.Stdout):
+		return mqsc.Answer{}, errors.New("cannot parse the response: it is not in English, although runmqsc ran with LC_ALL=C")
+	case banner == nil:
+		return mqsc.Answer{}, errors.New("unexpected output from runmqsc: no line names the queue manager")
+	case string(banner[1]) != queueManager:
+		return mqsc.Answer{}, fmt.Errorf("queue manager %q responded instead of %s", banner[1], queueManager)
+	case !trailerPattern.Match(result.Stdout):
+		return mqsc.Answer{}, errors.New("the response is incomplete: the final command count is missing")
 	}
-	said, err := mqsc.ParseAnswer(result.Stdout)
+	parsed, err := mqsc.ParseAnswer(result.Stdout)
 	if err != nil {
-		return mqsc.Answer{}, fmt.Errorf("the answer is torn: %w", err)
+		return mqsc.Answer{}, fmt.Errorf("the response is malformed: %w", err)
 	}
-	if other := otherManager(said, queueManager); other != "" {
-		return mqsc.Answer{}, fmt.Errorf("the answer is about queue manager %q, not %s", other, queueManager)
+	if other := otherQueueManager(parsed, queueManager); other != "" {
+		return mqsc.Answer{}, fmt.Errorf("the response is about queue manager %q, not %s", other, queueManager)
 	}
-	return said, nil
+	return parsed, nil
 }
 
-// otherManager gives the name that an answer about a queue manager has, when it
-// is another one.
-func otherManager(said mqsc.Answer, queueManager string) string {
-	for _, object := range said.Objects {
-		if name, ok := object.Get("QMNAME"); ok && aboutManager(object) && name != queueManager {
+// otherQueueManager returns the name of any other queue manager that the response
+// describes, or "".
+func otherQueueManager(parsed mqsc.Answer, queueManager string) string {
+	for _, object := range parsed.Objects {
+		if name, ok := object.Get("QMNAME"); ok && isQueueManagerObject(object) && name != queueManager {
 			return name
 		}
 	}
 	return ""
 }
 
-// aboutManager tells the answers to DISPLAY QMSTATUS and DISPLAY QMGR, whose
-// QMNAME is the queue manager's own: it is their first attribute.
-func aboutManager(object mqsc.Object) bool {
+// isQueueManagerObject reports whether object comes from DISPLAY QMSTATUS or DISPLAY
+// QMGR, whose first attribute is QMNAME.
+func isQueueManagerObject(object mqsc.Object) bool {
 	return len(object.Attributes) > 0 && object.Attributes[0].Name == "QMNAME"
 }
 
-// troubleOf gives the first message that says that a command was not carried
-// out: one of severity E, S or T, or a syntax error, which is an I all the same
-// (AMQ8405). That nothing was found is none. Levels before 9.0.4 print no
-// severity; there the exit code alone tells.
-func troubleOf(said mqsc.Answer) (mqsc.Message, bool) {
-	for _, message := range said.Messages {
-		bad := strings.ContainsAny(message.ID[len(message.ID)-1:], "EST") || message.Is("AMQ8405") || message.Is("AMQ8406")
-		if bad && !message.Is("AMQ8147") && !message.Is("AMQ8420") && !message.Is("AMQ8884") {
+// firstError returns the first message of severity E, S or T, or a syntax error (AMQ8405,
+// AMQ8406), which has severity I. It ignores "not found" messages. Versions before 9.0.4
+// print no severity, so there only the exit code shows a failure.
+func firstError(parsed mqsc.Answer) (mqsc.Message, bool) {
+	for _, message := range parsed.Messages {
+		isError := strings.ContainsAny(message.ID[len(message.ID)-1:], "EST") || message.Is("AMQ8405") || message.Is("AMQ8406")
+		if isError && !message.Is("AMQ8147") && !message.Is("AMQ8420") && !message.Is("AMQ8884") {
 			return message, true
 		}
 	}
 	return mqsc.Message{}, false
 }
 
-func sentence(message mqsc.Message) string {
+func formatMessage(message mqsc.Message) string {
 	if message.ID == "" {
 		return ""
 	}

@@ -19,25 +19,25 @@ func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	return checkControlScope(target.Name, c.Text)
 }
 
-// checkControlScope wants the queue manager named once, and in a way that every level
-// reads alike: of several -m the last counts, and -mNAME is one too.
+// checkControlScope requires exactly one "-m NAME". With several the last one would
+// apply, and -mNAME counts as one.
 func checkControlScope(queueManager, text string) error {
-	words, err := classify.ControlWords(text)
+	args, err := classify.ControlWords(text)
 	if err != nil {
 		return err
 	}
-	named := 0
-	for i, word := range words {
+	count := 0
+	for i, arg := range args {
 		switch {
-		case !strings.HasPrefix(word, "-m"):
-		case word == "-m" && i+1 < len(words) && words[i+1] == queueManager:
-			named++
+		case !strings.HasPrefix(arg, "-m"):
+		case arg == "-m" && i+1 < len(args) && args[i+1] == queueManager:
+			count++
 		default:
-			named = 2
+			count = 2
 		}
 	}
-	if named != 1 {
-		return fmt.Errorf("%s does not name queue manager %s as -m %s, and no other", words[0], queueManager, queueManager)
+	if count != 1 {
+		return fmt.Errorf("%s must name only queue manager %s, as -m %s", args[0], queueManager, queueManager)
 	}
 	return nil
 }

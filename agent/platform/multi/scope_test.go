@@ -7,10 +7,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A control command names the target behind -m, once; -mNAME would count too.
-func TestScopeControl(t *testing.T) {
+// A control command must name the target exactly once, as -m NAME.
+func TestCheckScope(t *testing.T) {
 	target := mq.Target{Name: "QM.1", Platform: mq.Multiplatforms}
-	for text, aimed := range map[string]bool{
+	for text, inScope := range map[string]bool{
 		"rcdmqimg -m QM.1 -t all '*'":          true,
 		"rcdmqimg -z -l -m QM.1 -t qlocal A":   true,
 		"rcdmqimg -t all '*'":                  false,
@@ -23,7 +23,7 @@ func TestScopeControl(t *testing.T) {
 		"rcdmqimg -m QM.1 -t all '*'; rm -r /": false,
 	} {
 		err := Driver{}.CheckScope(target, "", plugins.Command{Language: mq.CTL, QueueManager: "QM.1", Text: text})
-		if (err == nil) != aimed {
+		if (err == nil) != inScope {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

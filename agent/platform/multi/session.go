@@ -10,33 +10,33 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-const defaultRoot = "/var/mqm"
+const defaultDataRoot = "/var/mqm"
 
 // Dial returns a dialer that reaches a queue manager through t. It uses the MQ
 // control commands and runmqsc in bindings mode.
 func Dial(t connect.HostTransport) connect.Dialer {
-	return dialer{t, &readings{newest: map[string]reading{}}}
+	return dialer{t, &statusCache{latest: map[string]logStatus{}}}
 }
 
 type dialer struct {
 	transport connect.HostTransport
-	statuses  *readings
+	statuses  *statusCache
 }
 
 func (d dialer) Reader(ctx context.Context) (connect.Reader, error) {
-	m, err := d.open(ctx, connect.Plan)
+	s, err := d.open(ctx, connect.Plan)
 	if err != nil {
 		return nil, err
 	}
-	return reader{m}, nil
+	return reader{s}, nil
 }
 
 func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
-	m, err := d.open(ctx, connect.Apply)
+	s, err := d.open(ctx, connect.Apply)
 	if err != nil {
 		return nil, err
 	}
-	return newWriter(m), nil
+	return newWriter(s), nil
 }
 
 // LocalLogPath supports [connect.Gate.LocalLogPath].
@@ -47,68 +47,66 @@ func (d dialer) LocalLogPath(path string) string {
 	return path
 }
 
-func (d dialer) open(ctx context.Context, mode connect.Mode) (*machine, error) {
+func (d dialer) open(ctx context.Context, mode connect.Mode) (*session, error) {
 	host, err := d.transport.OpenHost(ctx, mode)
 	if err != nil {
 		return nil, err
 	}
 	host.Timeout = cmp.Or(host.Timeout, connect.DefaultTimeout)
-	host.DataRoot = cmp.Or(host.DataRoot, defaultRoot)
-	return &machine{host: host, isLocal: d.transport.IsLocal(), said: d.statuses}, nil
+	host.DataRoot = cmp.Or(host.DataRoot, defaultDataRoot)
+	return &session{host: host, isLocal: d.transport.IsLocal(), statuses: d.statuses}, nil
 }
 
 // session is the open host of one reader or writer.
-type machine struct {
-	host    connect.Host
-	isLocal bool
-	said    *readings // shared by all sessions of a dialer
+type session struct {
+	host     connect.Host
+	isLocal  bool
+	statuses *statusCache // shared by all sessions of a dialer
 }
 
 // Close closes the host.
-func (m *machine) Close() error { return m.host.Close() }
+func (s *session) Close() error { return s.host.Close() }
 
-// readings are the newest of each queue manager.
-type readings struct {
+// statusCache holds the latest log status of each queue manager.
+type statusCache struct {
 	mu     sync.Mutex
-	newest map[string]reading
+	latest map[string]logStatus
 }
 
-// reading is what a queue manager last said of its log. Empty: not told.
-type reading struct {
-	path                    string // LOGPATH
-	logType                 string
-	current, restart, media string // names of extents
-	// ARCHLOG: the oldest that waits to be reported, and whether it was shown.
-	waiting  string
-	archives bool
+// logStatus holds attributes of DISPLAY QMSTATUS. Those not reported are empty.
+type logStatus struct {
+	path       string // LOGPATH
+	logType    string // LOGTYPE
+	current    string // CURRLOG
+	restart    string // RECLOG
+	hasArchLog bool   // ARCHLOG was reported
 }
 
-// notice remembers what an answer says of the log, whoever asked: a writer goes
-// by the newest that anybody got.
-func (m *machine) notice(queueManager string, said mqsc.Answer) {
-	for _, object := range said.Objects {
-		if !aboutManager(object) {
+// cacheStatus records the log status in a response, if any. The writer thereby sees the
+// latest status that any reader received.
+func (s *session) cacheStatus(queueManager string, parsed mqsc.Answer) {
+	for _, object := range parsed.Objects {
+		if !isQueueManagerObject(object) {
 			continue
 		}
 		if _, ok := object.Get("CURRLOG"); !ok {
 			continue
 		}
-		text := func(name string) string { value, _ := object.Get(name); return value }
-		r := reading{
-			path: text("LOGPATH"), logType: strings.ToUpper(text("LOGTYPE")),
-			current: text("CURRLOG"), restart: text("RECLOG"), media: text("MEDIALOG"),
+		attribute := func(name string) string { value, _ := object.Get(name); return value }
+		status := logStatus{
+			path: attribute("LOGPATH"), logType: strings.ToUpper(attribute("LOGTYPE")),
+			current: attribute("CURRLOG"), restart: attribute("RECLOG"),
 		}
-		r.waiting, r.archives = object.Get("ARCHLOG")
-		m.said.mu.Lock()
-		m.said.newest[queueManager] = r
-		m.said.mu.Unlock()
+		_, status.hasArchLog = object.Get("ARCHLOG")
+		s.statuses.mu.Lock()
+		s.statuses.latest[queueManager] = status
+		s.statuses.mu.Unlock()
 	}
 }
 
-// newest gives the newest reading of a queue manager's log; that of one that was
-// never read tells nothing.
-func (m *machine) newest(queueManager string) reading {
-	m.said.mu.Lock()
-	defer m.said.mu.Unlock()
-	return m.said.newest[queueManager]
+// latestStatus returns the cached log status, or the zero value if there is none.
+func (s *session) latestStatus(queueManager string) logStatus {
+	s.statuses.mu.Lock()
+	defer s.statuses.mu.Unlock()
+	return s.statuses.latest[queueManager]
 }

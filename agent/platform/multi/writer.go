@@ -19,150 +19,148 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// writer changes queue managers of one machine, one thing after the other.
+// writer implements [connect.Writer] for the queue managers of one host.
 type writer struct {
-	*machine
-	sem    *semaphore.Weighted
-	places map[string]*place // by queue manager; used by whose turn it is
-	closed bool
+	*session
+	sem     *semaphore.Weighted // serializes operations and guards the fields below
+	logDirs map[string]*logDir  // by queue manager
+	closed  bool
 }
 
 var _ connect.Writer = (*writer)(nil)
 
-func newWriter(m *machine) *writer {
-	return &writer{machine: m, sem: semaphore.NewWeighted(1), places: map[string]*place{}}
+func newWriter(s *session) *writer {
+	return &writer{session: s, sem: semaphore.NewWeighted(1), logDirs: map[string]*logDir{}}
 }
 
-// begin waits until nothing else is under way.
-func (w *writer) begin(ctx context.Context) error {
+// lock waits for exclusive use of the writer.
+func (w *writer) lock(ctx context.Context) error {
 	if err := w.sem.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("%w: %w", connect.ErrNotSent, err)
 	}
 	if w.closed {
-		w.end()
+		w.unlock()
 		return fmt.Errorf("%w: connection: %w", connect.ErrNotSent, fs.ErrClosed)
 	}
 	return nil
 }
 
-func (w *writer) end() { w.sem.Release(1) }
+func (w *writer) unlock() { w.sem.Release(1) }
 
-// Close closes the folders, once nothing is under way.
+// Close waits for the current operation, then closes the directories and the host.
 func (w *writer) Close() error {
 	_ = w.sem.Acquire(context.Background(), 1) // fails only if the context ends
-	defer w.end()
+	defer w.unlock()
 	if w.closed {
 		return nil
 	}
 	w.closed = true
-	return errors.Join(w.forget(), w.machine.Close())
+	return errors.Join(w.closeLogDirs(), w.session.Close())
 }
 
-// forget closes what was learned; it is learned anew when it is needed.
-func (w *writer) forget() error {
+// closeLogDirs closes the log directories. They are located again when needed.
+func (w *writer) closeLogDirs() error {
 	var errs []error
-	for name, p := range w.places {
-		errs = append(errs, p.Close())
-		delete(w.places, name)
+	for name, dir := range w.logDirs {
+		errs = append(errs, dir.Close())
+		delete(w.logDirs, name)
 	}
 	return errors.Join(errs...)
 }
 
-// Do sends MQSC changes by runmqsc, and has rcdmqimg run.
+// Do runs an MQSC command or rcdmqimg.
 func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
 	class, _, err := classify.Classify(c.Language, c.Text)
 	switch {
 	case err != nil:
 		return connect.Refuse(c, err.Error())
 	case class != classify.Change:
-		return connect.Refuse(c, "it is no change but "+class.String())
-	case !managerName.MatchString(c.QueueManager):
-		return connect.Refuse(c, fmt.Sprintf("%q is no name of a queue manager", c.QueueManager))
+		return connect.Refuse(c, "it is not a change command (class: "+class.String()+")")
+	case !validQueueManagerName.MatchString(c.QueueManager):
+		return connect.Refuse(c, fmt.Sprintf("%q is not a valid queue manager name", c.QueueManager))
 	}
 	var argv []string
 	switch c.Language {
 	case mq.MQSC:
 	case mq.CTL:
-		if argv, err = w.images(c); err != nil {
+		if argv, err = w.rcdmqimgArgs(c); err != nil {
 			return connect.Refuse(c, err.Error())
 		}
 	default:
-		return connect.Refuse(c, "changes here are MQSC and control commands")
+		return connect.Refuse(c, "only MQSC and control commands can be sent to Multiplatforms")
 	}
-	if err := w.begin(ctx); err != nil {
+	if err := w.lock(ctx); err != nil {
 		return mq.Answer{}, plugins.Failed, fmt.Errorf("%s: %w", c.Text, err)
 	}
-	defer w.end()
+	defer w.unlock()
 	if c.Language == mq.MQSC {
-		return w.change(ctx, c)
+		return w.sendMQSC(ctx, c)
 	}
-	began := time.Now()
-	ctx, cancel := limited(ctx, imageWithin)
+	start := time.Now()
+	ctx, cancel := withDefaultTimeout(ctx, imageTimeout)
 	defer cancel()
 	result, err := w.host.Exec.Run(ctx, argv, nil)
 	if err == nil && result.ExitCode != 0 {
 		err = connect.NewExitError(result)
 	}
-	return outcome(ctx, c, began, mq.Answer{Body: result.CombinedOutput(), At: w.host.Now()}, err)
+	return outcome(ctx, c, start, mq.Answer{Body: result.CombinedOutput(), At: w.host.Now()}, err)
 }
 
-// images gives the argument list of rcdmqimg. Without -m it would be for the
-// machine's default queue manager.
-func (w *writer) images(c plugins.Command) ([]string, error) {
-	words, err := classify.ControlWords(c.Text)
+// rcdmqimgArgs returns the arguments for rcdmqimg. It requires -m, without which the
+// command would act on the default queue manager.
+func (w *writer) rcdmqimgArgs(c plugins.Command) ([]string, error) {
+	args, err := classify.ControlWords(c.Text)
 	switch {
 	case err != nil:
 		return nil, err
-	case !strings.EqualFold(words[0], "rcdmqimg"):
-		return nil, fmt.Errorf("%s is not run from here", words[0])
+	case !strings.EqualFold(args[0], "rcdmqimg"):
+		return nil, fmt.Errorf("%s is not a supported control command", args[0])
 	}
-	at := slices.Index(words, "-m")
-	again := at >= 0 && slices.Contains(words[at+1:], "-m")
-	if at < 0 || again || at+1 == len(words) || words[at+1] != c.QueueManager {
-		return nil, fmt.Errorf("it does not name queue manager %s as -m %s", c.QueueManager, c.QueueManager)
+	i := slices.Index(args, "-m")
+	isRepeated := i >= 0 && slices.Contains(args[i+1:], "-m")
+	if i < 0 || isRepeated || i+1 == len(args) || args[i+1] != c.QueueManager {
+		return nil, fmt.Errorf("it must name only queue manager %s, as -m %s", c.QueueManager, c.QueueManager)
 	}
-	return append([]string{"rcdmqimg"}, words[1:]...), nil
+	return append([]string{"rcdmqimg"}, args[1:]...), nil
 }
 
-// change sends one MQSC command.
-func (w *writer) change(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
-	began := time.Now()
-	ctx, cancel := limited(ctx, w.host.Timeout)
+func (w *writer) sendMQSC(ctx context.Context, c plugins.Command) (mq.Answer, plugins.State, error) {
+	start := time.Now()
+	ctx, cancel := withDefaultTimeout(ctx, w.host.Timeout)
 	defer cancel()
-	answer, _, err := w.runmqsc(ctx, c.QueueManager, c.Text)
-	return outcome(ctx, c, began, answer, err)
+	response, _, err := w.runmqsc(ctx, c.QueueManager, c.Text)
+	return outcome(ctx, c, start, response, err)
 }
 
-// imageWithin is how long rcdmqimg may take where nobody says: deep queues take
-// long.
-const imageWithin = time.Hour
+// imageTimeout limits rcdmqimg if the context has no deadline. Images of deep queues take
+// a long time.
+const imageTimeout = time.Hour
 
-// limited bounds a context that has no bound: no command is without one.
-func limited(ctx context.Context, within time.Duration) (context.Context, context.CancelFunc) {
+// withDefaultTimeout adds a timeout to a context that has no deadline.
+func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, within)
+	return context.WithTimeout(ctx, timeout)
 }
 
-// outcome tells what became of a command from the error of its running. A no of
-// the system, and a program that could not be started, changed nothing; of
-// anything else nobody knows. What was not done in time was ended, with its
-// group.
-func outcome(ctx context.Context, c plugins.Command, began time.Time, answer mq.Answer, err error) (mq.Answer, plugins.State, error) {
+// outcome converts the error from running a command to the results of Do. A command that
+// was rejected or not started changed nothing; after any other error the outcome is
+// unknown. The transport has killed a command that timed out.
+func outcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Answer, err error) (mq.Answer, plugins.State, error) {
 	var failed *connect.ExitError
 	switch {
 	case err == nil:
-		return answer, plugins.Done, nil
+		return response, plugins.Done, nil
 	case errors.As(err, &failed):
-		answer.Body = failed.Output
-		return answer, plugins.Failed, &connect.MessageError{ID: failed.MessageID, Text: failed.Error(), What: c.Text}
+		response.Body = failed.Output
+		return response, plugins.Failed, &connect.MessageError{ID: failed.MessageID, Text: failed.Error(), What: c.Text}
 	case errors.Is(err, connect.ErrNotSent):
-		return answer, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
+		return response, plugins.Failed, fmt.Errorf("%s: %w: %w", c.Text, connect.ErrNotSent, err)
 	case ctx.Err() != nil, errors.Is(err, context.DeadlineExceeded):
-		return answer, plugins.Unknown, &connect.Timeout{Command: c, After: time.Since(began), Ended: true, Err: err}
+		return response, plugins.Unknown, &connect.Timeout{Command: c, After: time.Since(start), Ended: true, Err: err}
 	default:
-		return answer, plugins.Unknown, fmt.Errorf("%s: %w", c.Text, err)
+		return response, plugins.Unknown, fmt.Errorf("%s: %w", c.Text, err)
 	}
 }
 
@@ -171,71 +169,68 @@ func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Answer, p
 	return mq.Answer{}, plugins.Failed, fmt.Errorf("migrating %s: %w", id, errors.ErrUnsupported)
 }
 
-// MarkArchived sends SET LOG ARCHIVED, and asks whether the queue manager still
-// waits for the extent. Only under LogManagement=Archive does it wait for any
-// (case 36).
+// MarkArchived sends SET LOG ARCHIVED, which requires LogManagement=Archive.
 //
-// The ids of its messages are not known for sure, so what counts is the exit
-// code, that there is a message and none says E, S or T, and ARCHLOG afterwards
-// (reference, Multiplatforms 3.2). Where that is not told afterwards nobody knows:
-// the state is unknown, and who asks looks again.
+// The IDs of the response messages are undocumented. Success therefore requires exit code
+// 0, at least one message and no error message, and that ARCHLOG no longer names the
+// extent afterwards. If ARCHLOG cannot be read, the outcome is unknown.
 func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Answer, plugins.State, error) {
 	c, err := markArchivedCommand(id)
 	if err == nil {
-		err = w.begin(ctx)
+		err = w.lock(ctx)
 	}
 	if err != nil {
-		return mq.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: %w", id, err)
+		return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w", id, err)
 	}
-	defer w.end()
-	number, err := w.reportable(ctx, id)
+	defer w.unlock()
+	number, err := w.requireMarkable(ctx, id)
 	if err != nil {
-		return mq.Answer{}, plugins.Failed, fmt.Errorf("reporting %s as archived: %w: %w", id, connect.ErrNotSent, err)
+		return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived: %w: %w", id, connect.ErrNotSent, err)
 	}
-	answer, state, err := w.change(ctx, c)
+	response, state, err := w.sendMQSC(ctx, c)
 	if state != plugins.Done {
-		return answer, state, err
+		return response, state, err
 	}
-	waits, err := w.waiting(ctx, id.QueueManager)
+	archLog, err := w.readArchLog(ctx, id.QueueManager)
 	if err != nil {
-		return answer, plugins.Unknown, fmt.Errorf("%s: it was accepted, and what the queue manager waits for now is not known: %w", c.Text, err)
+		return response, plugins.Unknown, fmt.Errorf("%s: the command was accepted, but ARCHLOG could not be read to confirm it: %w", c.Text, err)
 	}
-	if _, oldest, err := mq.ParseExtent(waits); err == nil && oldest == number {
-		return answer, plugins.Failed, fmt.Errorf("%s: it was accepted, and the queue manager still waits for it: ARCHLOG(%s)", c.Text, waits)
+	if _, oldest, err := mq.ParseExtent(archLog); err == nil && oldest == number {
+		return response, plugins.Failed, fmt.Errorf("%s: the command was accepted, but the queue manager still waits for the extent: ARCHLOG(%s)", c.Text, archLog)
 	}
-	return answer, plugins.Done, nil
+	return response, plugins.Done, nil
 }
 
-// waiting asks for which extent the queue manager waits now; empty: for none.
-func (w *writer) waiting(ctx context.Context, queueManager string) (string, error) {
-	said, err := w.refresh(ctx, queueManager)
+// readArchLog returns the oldest extent that has yet to be marked as archived, or "" if
+// there is none.
+func (w *writer) readArchLog(ctx context.Context, queueManager string) (string, error) {
+	parsed, err := w.refreshStatus(ctx, queueManager)
 	if err != nil {
 		return "", err
 	}
-	for _, object := range said.Objects {
-		if name, shown := object.Get("ARCHLOG"); shown && aboutManager(object) {
+	for _, object := range parsed.Objects {
+		if name, ok := object.Get("ARCHLOG"); ok && isQueueManagerObject(object) {
 			return name, nil
 		}
 	}
-	return "", errNoWaiting
+	return "", errNoArchLog
 }
 
-// errNoWaiting says that a level does not tell what it waits for: only from 9.0.2
-// on there is LogManagement=Archive, and ARCHLOG with it.
-var errNoWaiting = errors.New("DISPLAY QMSTATUS does not show ARCHLOG")
+// errNoArchLog occurs before 9.0.2, which introduced LogManagement=Archive.
+var errNoArchLog = errors.New("DISPLAY QMSTATUS does not show ARCHLOG")
 
-// reportable gives the number of an extent that a queue manager can wait for.
-func (w *writer) reportable(ctx context.Context, id recovery.SegmentID) (int, error) {
-	p, err := w.at(ctx, id.QueueManager)
+// requireMarkable returns the number of an extent if it can be marked as archived.
+func (w *writer) requireMarkable(ctx context.Context, id recovery.SegmentID) (int, error) {
+	dir, err := w.logDirOf(ctx, id.QueueManager)
 	if err != nil {
 		return 0, err
 	}
-	if management := p.settings.Management; !management.Known() || management.Value != mqini.Archive {
-		return 0, fmt.Errorf("the queue manager waits for no extent: LogManagement is %s (%q)", management.State, management.Value)
+	if management := dir.settings.Management; !management.Known() || management.Value != mqini.Archive {
+		return 0, fmt.Errorf("SET LOG ARCHIVED requires LogManagement=Archive, but LogManagement is %s (%q)", management.State, management.Value)
 	}
-	told := w.newest(id.QueueManager)
-	if !told.archives {
-		return 0, errNoWaiting
+	status := w.latestStatus(id.QueueManager)
+	if !status.hasArchLog {
+		return 0, errNoArchLog
 	}
-	return complete(id.Name, told)
+	return requireComplete(id.Name, status)
 }

@@ -16,95 +16,94 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// at gives the log of a queue manager, learned the first time.
-func (w *writer) at(ctx context.Context, queueManager string) (*place, error) {
-	if p, ok := w.places[queueManager]; ok {
-		told := w.newest(queueManager)
-		if told.path == "" || w.sameLog(told.path, p.path) {
-			return p, nil
+// logDirOf returns the queue manager's log directory. It opens it on first use, and again
+// if LOGPATH has changed.
+func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, error) {
+	if dir, ok := w.logDirs[queueManager]; ok {
+		status := w.latestStatus(queueManager)
+		if status.path == "" || w.sameLog(status.path, dir.path) {
+			return dir, nil
 		}
-		if err := w.forget(); err != nil {
+		if err := w.closeLogDirs(); err != nil {
 			return nil, err
 		}
 	}
-	if !managerName.MatchString(queueManager) {
-		return nil, fmt.Errorf("%q is no name of a queue manager", queueManager)
+	if !validQueueManagerName.MatchString(queueManager) {
+		return nil, fmt.Errorf("%q is not a valid queue manager name", queueManager)
 	}
-	p, err := w.place(ctx, queueManager)
+	dir, err := w.openLogDir(ctx, queueManager)
 	if err == nil {
-		w.places[queueManager] = p
+		w.logDirs[queueManager] = dir
 	}
-	return p, err
+	return dir, err
 }
 
-// Remove unlinks one extent: an S file in the folder that the queue manager or
-// its qm.ini named, not the current one nor one that a restart reads by the
-// newest reading, and the very file that was judged.
+// Remove deletes one extent. It must be an S file in the queue manager's log directory,
+// be older than the latest CURRLOG and RECLOG, and match the fingerprint.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Answer, plugins.State, error) {
-	if err := w.begin(ctx); err != nil {
+	if err := w.lock(ctx); err != nil {
 		return mq.Answer{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
 	}
-	defer w.end()
-	gone, err := w.remove(ctx, r)
+	defer w.unlock()
+	isUncertain, err := w.remove(ctx, r)
 	switch {
 	case err == nil:
 		return mq.Answer{}, plugins.Done, nil
-	case gone: // it was told to go, and nobody said what became of it
+	case isUncertain:
 		return mq.Answer{}, plugins.Unknown, fmt.Errorf("deleting %s: %w", r.Segment, err)
 	}
 	return mq.Answer{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
 }
 
-// remove tells with an error whether the file may be gone all the same.
-func (w *writer) remove(ctx context.Context, r connect.Removal) (gone bool, err error) {
-	p, err := w.at(ctx, r.Segment.QueueManager)
+// remove also reports whether the file may have been deleted despite an error.
+func (w *writer) remove(ctx context.Context, r connect.Removal) (isUncertain bool, err error) {
+	dir, err := w.logDirOf(ctx, r.Segment.QueueManager)
 	if err != nil {
 		return false, err
 	}
-	told := w.newest(r.Segment.QueueManager)
-	if err := p.pruned(told); err != nil {
+	status := w.latestStatus(r.Segment.QueueManager)
+	if err := dir.requireManual(status); err != nil {
 		return false, err
 	}
-	number, err := complete(r.Segment.Name, told)
+	number, err := requireComplete(r.Segment.Name, status)
 	if err == nil {
-		err = before(number, told)
+		err = requireBeforeRestart(number, status)
 	}
 	if err == nil && r.Fingerprint == "" {
-		err = fmt.Errorf("%w: it is not said what was judged", connect.ErrFileChanged)
+		err = fmt.Errorf("%w: no fingerprint was given", connect.ErrFileChanged)
 	}
 	if err != nil {
 		return false, err
 	}
-	err = p.Remove(ctx, r.Segment.Name, r.Fingerprint)
+	err = dir.Remove(ctx, r.Segment.Name, r.Fingerprint)
 	var failed *connect.ExitError
-	decided := errors.As(err, &failed) || errors.Is(err, connect.ErrNotSent) || errors.As(err, new(*fs.PathError)) || errors.Is(err, connect.ErrFileChanged) || errors.Is(err, connect.ErrUnsupportedOS)
-	return err != nil && !decided, err
+	isCertain := errors.As(err, &failed) || errors.Is(err, connect.ErrNotSent) || errors.As(err, new(*fs.PathError)) || errors.Is(err, connect.ErrFileChanged) || errors.Is(err, connect.ErrUnsupportedOS)
+	return err != nil && !isCertain, err
 }
 
-// Force makes durable what was removed, and looks whether the folder is still
-// the log's.
+// Force makes deletions durable, and verifies that each directory is still the log's.
 func (w *writer) Force(ctx context.Context) error {
-	if err := w.begin(ctx); err != nil {
+	if err := w.lock(ctx); err != nil {
 		return err
 	}
-	defer w.end()
-	for _, p := range w.places {
-		if err := p.Sync(ctx); err != nil {
-			return fmt.Errorf("making durable what was deleted in %s: %w", p.path, err)
+	defer w.unlock()
+	for _, dir := range w.logDirs {
+		if err := dir.Sync(ctx); err != nil {
+			return fmt.Errorf("syncing %s: %w", dir.path, err)
 		}
-		if err := p.Verify(ctx, logControl); err != nil {
-			return errors.Join(err, w.forget())
+		if err := dir.Verify(ctx, logControlFile); err != nil {
+			return errors.Join(err, w.closeLogDirs())
 		}
 	}
 	return nil
 }
 
-// Save opens a complete extent to be read. Nothing is written for it.
+// Save opens a complete extent for reading. It writes nothing.
 func (w *writer) Save(ctx context.Context, id recovery.SegmentID, _ connect.Store) (connect.Content, error) {
-	if err := w.begin(ctx); err != nil {
+	if err := w.lock(ctx); err != nil {
 		return connect.Content{}, fmt.Errorf("saving extent %s: %w", id, err)
 	}
-	defer w.end()
+	defer w.unlock()
 	content, err := w.save(ctx, id)
 	if err != nil {
 		return connect.Content{}, fmt.Errorf("saving extent %s: %w", id, err)
@@ -113,52 +112,50 @@ func (w *writer) Save(ctx context.Context, id recovery.SegmentID, _ connect.Stor
 }
 
 func (w *writer) save(ctx context.Context, id recovery.SegmentID) (connect.Content, error) {
-	p, err := w.at(ctx, id.QueueManager)
+	dir, err := w.logDirOf(ctx, id.QueueManager)
 	if err != nil {
 		return connect.Content{}, err
 	}
-	told := w.newest(id.QueueManager)
-	if _, err := complete(id.Name, told); err != nil {
+	status := w.latestStatus(id.QueueManager)
+	if _, err := requireComplete(id.Name, status); err != nil {
 		return connect.Content{}, err
 	}
-	return p.Open(ctx, id.Name)
+	return dir.Open(ctx, id.Name)
 }
 
-// Discard takes the part away that a Restore left which was cut short. A Save
-// leaves nothing.
+// Discard deletes the temporary file of an interrupted Restore.
 func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, _ connect.Store) error {
-	err := w.begin(ctx)
+	err := w.lock(ctx)
 	if err == nil {
-		defer w.end()
+		defer w.unlock()
 		err = w.discard(ctx, id)
 	}
 	if err != nil {
-		return fmt.Errorf("discarding what a restore of %s left: %w", id, err)
+		return fmt.Errorf("deleting the temporary file of %s: %w", id, err)
 	}
 	return nil
 }
 
 func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
-	if _, err := complete(id.Name, reading{}); err != nil {
+	if _, err := requireComplete(id.Name, logStatus{}); err != nil {
 		return err
 	}
-	p, err := w.at(ctx, id.QueueManager)
+	dir, err := w.logDirOf(ctx, id.QueueManager)
 	if err != nil {
 		return err
 	}
-	return p.Discard(ctx, id.Name)
+	return dir.Discard(ctx, id.Name)
 }
 
-// Restore puts an extent back from the content of a copy: of the size, owner and
-// mode of its neighbours, under its name only when it is whole and durable. It
-// works too where the queue manager has ended, since that is when a restart
-// needs it. connect.ErrExists says that a file of the name is there,
-// connect.ErrNotHere that another host may be writing that log.
+// Restore recreates an extent with the size, owner and mode of the others. It also works
+// while the queue manager is stopped, which is when a restart needs it. It returns
+// [connect.ErrExists] if the extent exists, and [connect.ErrNotLocal] if another host may
+// be writing the log.
 func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.Store, content io.Reader) (mq.Answer, error) {
 	id := copied.Segment
-	err := w.begin(ctx)
+	err := w.lock(ctx)
 	if err == nil {
-		defer w.end()
+		defer w.unlock()
 		err = w.restore(ctx, copied, content)
 	}
 	if err != nil {
@@ -168,45 +165,45 @@ func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.St
 }
 
 func (w *writer) restore(ctx context.Context, copied recovery.Copy, content io.Reader) error {
-	p, err := w.at(ctx, copied.Segment.QueueManager)
+	dir, err := w.logDirOf(ctx, copied.Segment.QueueManager)
 	if err != nil {
 		return err
 	}
-	told := w.newest(copied.Segment.QueueManager)
-	if kind := cmp.Or(told.logType, string(p.settings.Type.Value)); kind == string(mqini.Circular) {
-		return fmt.Errorf("%w: the log is circular", ErrManaged)
+	status := w.latestStatus(copied.Segment.QueueManager)
+	if kind := cmp.Or(status.logType, string(dir.settings.Type.Value)); kind == string(mqini.Circular) {
+		return fmt.Errorf("%w: the log is circular", errSelfManaged)
 	}
-	number, err := complete(copied.Segment.Name, told)
+	number, err := requireComplete(copied.Segment.Name, status)
 	if err == nil {
-		err = w.ours(ctx, copied.Segment.QueueManager)
+		err = w.requireLocal(ctx, copied.Segment.QueueManager)
 	}
 	if err != nil {
 		return err
 	}
-	neighbour, err := w.neighbour(ctx, p, number)
+	sibling, err := w.nearestExtent(ctx, dir, number)
 	if err != nil {
 		return err
 	}
-	return p.Restore(ctx, copied.Segment.Name, neighbour, copied.Bytes, content)
+	return dir.Restore(ctx, copied.Segment.Name, sibling, copied.Bytes, content)
 }
 
-// ours looks whether the log is this host's to write into now: another host may
-// have taken it over since anybody looked. The error is connect.ErrNotHere.
-func (w *writer) ours(ctx context.Context, queueManager string) error {
+// requireLocal returns [connect.ErrNotLocal] unless the queue manager is running or ended
+// on this host. Another host may have taken over since the plan was made.
+func (w *writer) requireLocal(ctx context.Context, queueManager string) error {
 	target := mq.Target{Name: queueManager, Platform: mq.Multiplatforms}
-	state, why := multi.ReadHost(ctx, reader{w.machine}, target)
+	state, reason := multi.ReadHost(ctx, reader{w.session}, target)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	if state != multi.HostRunning && state != multi.HostEnded {
-		return fmt.Errorf("%w: %s", connect.ErrNotHere, why)
+		return fmt.Errorf("%w: %s", connect.ErrNotHere, reason)
 	}
 	return nil
 }
 
-// neighbour gives the log extent that is nearest to a number.
-func (*writer) neighbour(ctx context.Context, p *place, number int) (string, error) {
-	names, err := p.Names(ctx)
+// nearestExtent returns the name of the other extent that is closest to number.
+func (*writer) nearestExtent(ctx context.Context, dir *logDir, number int) (string, error) {
+	names, err := dir.Names(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -221,7 +218,7 @@ func (*writer) neighbour(ctx context.Context, p *place, number int) (string, err
 		}
 	}
 	if nearest == "" {
-		return "", fmt.Errorf("%s holds no other extent, whose size and owner it would get", p.path)
+		return "", fmt.Errorf("%s contains no other extent to take the size and owner from", dir.path)
 	}
 	return nearest, nil
 }

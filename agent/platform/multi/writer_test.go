@@ -20,38 +20,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// both tries something on this machine, and through a prefix as in a container.
-func both(t *testing.T, m fakemq.Manager, try func(*testing.T, *station)) {
-	t.Helper()
-	for name, prefix := range map[string][]string{"this machine": nil, "prefix": {"env"}} {
-		t.Run(name, func(t *testing.T) {
-			try(t, newStation(t, m, func(s *local.Settings) { s.Prefix = prefix }))
-		})
-	}
-}
-
-// either is both, and where it has to be short this machine alone: for what is
-// the same whichever way files are reached. A command of a stand-in is the whole
-// program of the tests, which under the race detector is slow to start.
-func either(t *testing.T, m fakemq.Manager, try func(*testing.T, *station)) {
-	t.Helper()
-	if testing.Short() {
-		alone(t, m, try)
-		return
-	}
-	both(t, m, try)
-}
-
-// alone tries it on this machine only: it does not depend on how files are
-// reached.
-func alone(t *testing.T, m fakemq.Manager, try func(*testing.T, *station)) {
-	t.Helper()
-	try(t, newStation(t, m))
-}
-
 func TestRemove(t *testing.T) {
-	both(t, case18(), func(t *testing.T, s *station) {
-		w := s.gated()
+	forEachFS(t, defaultManager(), func(t *testing.T, s *fixture) {
+		w := s.gatedWriter()
 		for number := 100; number < 112; number++ {
 			if _, state, err := w.Remove(t.Context(), s.removal(number)); state != plugins.Done || err != nil {
 				t.Fatalf("%d: %s, %v", number, state, err)
@@ -64,46 +35,46 @@ func TestRemove(t *testing.T) {
 	})
 }
 
-// What is no complete extent of the log, is read by a restart, or is not what
-// was judged, stays.
+// Remove keeps files that are not complete extents, are required for a restart, or have
+// changed.
 func TestRemoveRefuses(t *testing.T) {
-	manager := case18()
+	manager := defaultManager()
 	manager.Reuse = []int{7}
-	both(t, manager, func(t *testing.T, s *station) {
-		link, hard, folder, changed := s.path(101), s.path(102), s.path(103), s.path(104)
+	forEachFS(t, manager, func(t *testing.T, s *fixture) {
+		symlink, hardLink, dir, changed := s.path(101), s.path(102), s.path(103), s.path(104)
 		outside := filepath.Join(t.TempDir(), "outside")
 		s.must(os.WriteFile(outside, []byte("x"), 0o600))
-		judged := s.removal(104)
-		s.must(errors.Join(os.Remove(link), os.Symlink(outside, link), os.Link(hard, hard+".other"),
-			os.Remove(folder), os.Mkdir(folder, 0o700), os.Chtimes(changed, time.Time{}, time.Now().Add(time.Hour))))
+		original := s.removal(104)
+		s.must(errors.Join(os.Remove(symlink), os.Symlink(outside, symlink), os.Link(hardLink, hardLink+".other"),
+			os.Remove(dir), os.Mkdir(dir, 0o700), os.Chtimes(changed, time.Time{}, time.Now().Add(time.Hour))))
 		before := s.names()
 		named := func(name string) connect.Removal {
-			return connect.Removal{Segment: recovery.SegmentID{QueueManager: s.name, Name: name}, Fingerprint: judged.Fingerprint}
+			return connect.Removal{Segment: recovery.SegmentID{QueueManager: s.name, Name: name}, Fingerprint: original.Fingerprint}
 		}
-		noPrint := s.removal(100)
-		noPrint.Fingerprint = ""
+		noFingerprint := s.removal(100)
+		noFingerprint.Fingerprint = ""
 		w := s.writer()
-		for what, test := range map[string]struct {
+		for name, test := range map[string]struct {
 			removal connect.Removal
 			want    string
 		}{
-			"the current one":          {s.removal(130), "CURRLOG"},
-			"beyond the current one":   {named("S0000131.LOG"), "CURRLOG"},
-			"the restart point":        {s.removal(112), "RECLOG"},
-			"behind the restart point": {s.removal(120), "RECLOG"},
-			"for reuse":                {named("R0000007.LOG"), "reuse"},
-			"the control file":         {named("amqhlctl.lfh"), "no name of a log extent"},
-			"a path":                   {named("../amqhlctl.lfh"), "no name of a log extent"},
-			"a link":                   {s.removal(101), "not as it was"},
-			"with another name":        {s.removal(102), "not as it was"},
-			"a folder":                 {s.removal(103), "not as it was"},
-			"changed":                  {judged, "not as it was"},
-			"not judged":               {noPrint, "not as it was"},
-			"gone":                     {named("S0000099.LOG"), "S0000099.LOG"},
+			"current extent":          {s.removal(130), "CURRLOG"},
+			"after the current one":   {named("S0000131.LOG"), "CURRLOG"},
+			"restart point":           {s.removal(112), "RECLOG"},
+			"after the restart point": {s.removal(120), "RECLOG"},
+			"kept for reuse":          {named("R0000007.LOG"), "reuse"},
+			"control file":            {named("amqhlctl.lfh"), "not a log extent name"},
+			"path":                    {named("../amqhlctl.lfh"), "not a log extent name"},
+			"symlink":                 {s.removal(101), "has changed"},
+			"hard link":               {s.removal(102), "has changed"},
+			"directory":               {s.removal(103), "has changed"},
+			"modified":                {original, "has changed"},
+			"no fingerprint":          {noFingerprint, "has changed"},
+			"missing":                 {named("S0000099.LOG"), "S0000099.LOG"},
 		} {
 			_, state, err := w.Remove(t.Context(), test.removal)
-			if state != plugins.Failed || !contains(err, test.want) {
-				t.Errorf("%s: %s, %v", what, state, err)
+			if state != plugins.Failed || !errorContains(err, test.want) {
+				t.Errorf("%s: %s, %v", name, state, err)
 			}
 		}
 		if after := s.names(); !slices.Equal(before, after) {
@@ -115,50 +86,49 @@ func TestRemoveRefuses(t *testing.T) {
 	})
 }
 
-// Only of a linear log under LogManagement=Manual anybody but the queue manager
-// removes extents, and only where the folder is proven to be the log's.
-func TestRemoveRefusesTheLog(t *testing.T) {
+// Remove requires a linear log with LogManagement=Manual, in a verified directory.
+func TestRemoveRequiresManualLinearLog(t *testing.T) {
 	for name, test := range map[string]struct {
-		manager fakemq.Manager
-		damage  func(*testing.T, *station, fakemq.Manager)
-		want    error // nil: any
-		words   string
+		manager  fakemq.Manager
+		damage   func(*testing.T, *fixture, fakemq.Manager)
+		want     error // nil: any
+		wantText string
 	}{
-		"automatic":  {fakemq.Manager{Management: "Automatic"}, nil, ErrManaged, "Automatic"},
-		"archive":    {fakemq.Manager{Management: "Archive"}, nil, ErrManaged, "Archive"},
-		"replicated": {fakemq.Manager{LogType: "REPLICATED"}, nil, ErrManaged, "REPLICATED"},
-		"circular":   {fakemq.Manager{LogType: "CIRCULAR"}, nil, ErrManaged, "CIRCULAR"},
-		"no control file": {fakemq.Manager{}, func(t *testing.T, _ *station, m fakemq.Manager) {
+		"automatic":  {fakemq.Manager{Management: "Automatic"}, nil, errSelfManaged, "Automatic"},
+		"archive":    {fakemq.Manager{Management: "Archive"}, nil, errSelfManaged, "Archive"},
+		"replicated": {fakemq.Manager{LogType: "REPLICATED"}, nil, errSelfManaged, "REPLICATED"},
+		"circular":   {fakemq.Manager{LogType: "CIRCULAR"}, nil, errSelfManaged, "CIRCULAR"},
+		"no control file": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
 			must(t, os.Remove(filepath.Join(m.Log, "amqhlctl.lfh")))
 		}, connect.ErrNotLogDir, "amqhlctl.lfh"},
-		"paths differ": {fakemq.Manager{}, func(t *testing.T, _ *station, m fakemq.Manager) {
-			edit(t, filepath.Join(m.Data, "qm.ini"), m.Log, m.Log+"2")
+		"paths differ": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
+			replaceInFile(t, filepath.Join(m.Data, "qm.ini"), m.Log, m.Log+"2")
 		}, connect.ErrNotLogDir, "LogPath"},
-		"no qm.ini": {fakemq.Manager{}, func(t *testing.T, _ *station, m fakemq.Manager) {
+		"no qm.ini": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
 			must(t, os.Remove(filepath.Join(m.Data, "qm.ini")))
 		}, nil, "qm.ini"},
-		"no stanza": {fakemq.Manager{}, func(t *testing.T, s *station, _ fakemq.Manager) {
+		"no stanza": {fakemq.Manager{}, func(t *testing.T, s *fixture, _ fakemq.Manager) {
 			must(t, s.host.Behave("dspmqinf", fakemq.Failing))
-			edit(t, filepath.Join(s.host.Root, "mqs.ini"), "Name=QM1", "Name=QM2")
+			replaceInFile(t, filepath.Join(s.host.Root, "mqs.ini"), "Name=QM1", "Name=QM2")
 		}, nil, "no stanza"},
-		"management unclear": {fakemq.Manager{}, func(t *testing.T, _ *station, m fakemq.Manager) {
-			edit(t, filepath.Join(m.Data, "qm.ini"), "LogManagement=Manual", "LogManagement=Perhaps")
-		}, nil, "unclear"},
+		"management ambiguous": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
+			replaceInFile(t, filepath.Join(m.Data, "qm.ini"), "LogManagement=Manual", "LogManagement=Perhaps")
+		}, nil, "ambiguous"},
 	} {
 		test.manager.Name, test.manager.Current, test.manager.Restart, test.manager.Media = "QM1", 9, 9, 9
 		t.Run(name, func(t *testing.T) {
-			ways := alone
-			if test.want == connect.ErrNotLogDir { //nolint:errorlint // which case it is; the folder is looked at
-				ways = both
+			run := withDirectFS
+			if test.want == connect.ErrNotLogDir { //nolint:errorlint // selects the cases that depend on file access
+				run = forEachFS
 			}
-			ways(t, test.manager, func(t *testing.T, s *station) {
+			run(t, test.manager, func(t *testing.T, s *fixture) {
 				m, err := s.host.Manager(s.name)
 				s.must(err)
 				if test.damage != nil {
 					test.damage(t, s, m)
 				}
 				_, state, err := s.writer().Remove(t.Context(), s.removal(1))
-				if state != plugins.Failed || !contains(err, test.words) || test.want != nil && !errors.Is(err, test.want) || !s.there(1) {
+				if state != plugins.Failed || !errorContains(err, test.wantText) || test.want != nil && !errors.Is(err, test.want) || !s.exists(1) {
 					t.Errorf("%s, %v", state, err)
 				}
 			})
@@ -166,38 +136,30 @@ func TestRemoveRefusesTheLog(t *testing.T) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func edit(t *testing.T, file, from, to string) {
+func replaceInFile(t *testing.T, file, from, to string) {
 	t.Helper()
 	body, err := os.ReadFile(file)
 	must(t, err)
 	must(t, os.WriteFile(file, bytes.ReplaceAll(body, []byte(from), []byte(to)), 0o600))
 }
 
-// A writer goes by the newest reading that anybody of the connection got.
-func TestNewestReading(t *testing.T) {
-	s := newStation(t, case18())
+// The writer uses the latest status that any reader of the connection received.
+func TestWriterUsesLatestStatus(t *testing.T) {
+	s := newFixture(t, defaultManager())
 	w := s.writer()
 	if _, state, err := w.Remove(t.Context(), s.removal(100)); state != plugins.Done {
 		t.Fatal(err)
 	}
-	s.change(func(m *fakemq.Manager) { m.Restart = 101 }) // of another incarnation
-	_, err := s.ask(mq.MQSC, "DISPLAY QMSTATUS ALL")
+	s.change(func(m *fakemq.Manager) { m.Restart = 101 }) // as if the log had been replaced
+	_, err := s.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
 	s.must(err)
-	if _, state, err := w.Remove(t.Context(), s.removal(101)); state != plugins.Failed || !contains(err, "RECLOG(S0000101.LOG)") {
+	if _, state, err := w.Remove(t.Context(), s.removal(101)); state != plugins.Failed || !errorContains(err, "RECLOG(S0000101.LOG)") {
 		t.Errorf("%s, %v", state, err)
 	}
 }
 
-// A folder that was put in the place of the log's is none of its.
-func TestFolderIsReplaced(t *testing.T) {
-	s := newStation(t, case18())
+func TestForceDetectsReplacedDirectory(t *testing.T) {
+	s := newFixture(t, defaultManager())
 	w := s.writer()
 	_, state, err := w.Remove(t.Context(), s.removal(100))
 	s.must(err)
@@ -208,9 +170,9 @@ func TestFolderIsReplaced(t *testing.T) {
 	}
 }
 
-// Case 17: over the wrap of the numbers it is the distance that counts.
-func TestRemoveOverTheWrap(t *testing.T) {
-	s := newStation(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
+// Extent numbers wrap from 9999999 to 0.
+func TestRemoveAcrossWraparound(t *testing.T) {
+	s := newFixture(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
 	w := s.writer()
 	for _, number := range []int{9999995, 9999996, 9999997} {
 		if _, state, err := w.Remove(t.Context(), s.removal(number)); state != plugins.Done {
@@ -218,15 +180,15 @@ func TestRemoveOverTheWrap(t *testing.T) {
 		}
 	}
 	for _, number := range []int{1, 2, 3} {
-		if _, state, err := w.Remove(t.Context(), s.removal(number)); state != plugins.Failed || !s.there(number) {
+		if _, state, err := w.Remove(t.Context(), s.removal(number)); state != plugins.Failed || !s.exists(number) {
 			t.Errorf("%d: %s, %v", number, state, err)
 		}
 	}
 }
 
-// A relative path and a link lead to the log as well.
-func TestLinkedLog(t *testing.T) {
-	s := newStation(t, case18())
+// The log can be reached through a symbolic link or a relative path.
+func TestSymlinkedLog(t *testing.T) {
+	s := newFixture(t, defaultManager())
 	m, err := s.host.Manager(s.name)
 	s.must(err)
 	elsewhere := filepath.Join(t.TempDir(), "the disk", "active")
@@ -238,75 +200,31 @@ func TestLinkedLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(elsewhere, "S0000100.LOG")); !errors.Is(err, os.ErrNotExist) {
-		t.Error("it is still there")
+		t.Error("the extent still exists")
 	}
 	t.Chdir(filepath.Dir(s.log))
 	for _, path := range []string{s.log, "active", elsewhere} {
-		body, err := s.ask(mq.LogDir, path)
+		body, err := s.query(mq.LogDir, path)
 		if err != nil || strings.Count(string(body), "\n") != 30 || !strings.Contains(string(body), "S0000101.LOG 65536 2") {
 			t.Errorf("%s: %v, %q", path, err, body)
 		}
 	}
 }
 
-// Case 36.
-func TestMarkArchived(t *testing.T) {
-	s := newStation(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126, Reuse: []int{99}})
-	w := s.gated()
-	for _, test := range []struct {
-		name  string
-		state plugins.State
-	}{
-		{"S0000127.LOG", plugins.Done},   // complete, still needed
-		{"S0000130.LOG", plugins.Failed}, // being written
-		{"R0000099.LOG", plugins.Failed},
-		{"S0000127.LOG", plugins.Done},   // again: accepted without change
-		{"S0000119.LOG", plugins.Failed}, // not there: the queue manager says so
-		{"S0000120.LOG", plugins.Done},   // superfluous: the queue manager reuses it
-	} {
-		_, state, err := w.MarkArchived(t.Context(), recovery.SegmentID{QueueManager: "QM1", Name: test.name})
-		if state != test.state || (err == nil) != (state == plugins.Done) {
-			t.Errorf("%s: %s, %v", test.name, state, err)
-		}
-	}
-	m, err := s.host.Manager("QM1")
-	s.must(err)
-	if !slices.Equal(m.Reported, []int{127, 120}) || s.there(120) || !s.there(127) {
-		t.Errorf("reported %v, left %q", m.Reported, s.names())
-	}
-	sent := slices.DeleteFunc(s.calls(), func(c string) bool { return c != "runmqsc QM1" })
-	if len(sent) == 0 {
-		t.Error("nothing was sent")
-	}
-}
-
-// Under Manual the command fails, so it is not issued; as a command it is
-// refused under any.
-func TestMarkArchivedFails(t *testing.T) {
-	s := newStation(t, case18())
-	if _, state, err := s.writer().MarkArchived(t.Context(), s.id(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !contains(err, "Manual") {
-		t.Errorf("%s, %v", state, err)
-	}
-	c := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
-	if _, state, err := s.gated().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.Refused)) {
-		t.Errorf("a release as a command: %s, %v", state, err)
-	}
-}
-
-func TestCommands(t *testing.T) {
-	s := newStation(t, case18())
+func TestDo(t *testing.T) {
+	s := newFixture(t, defaultManager())
 	images := plugins.Command{Language: mq.CTL, QueueManager: s.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
-	if answer, state, err := s.gated().Do(t.Context(), images); state != plugins.Done || !bytes.Contains(answer.Body, []byte("recorded")) {
-		t.Errorf("%s, %v, %q", state, err, answer.Body)
+	if response, state, err := s.gatedWriter().Do(t.Context(), images); state != plugins.Done || !bytes.Contains(response.Body, []byte("recorded")) {
+		t.Errorf("%s, %v, %q", state, err, response.Body)
 	}
 	if m, _ := s.host.Manager(s.name); m.Media != 130 {
-		t.Errorf("media point %d", m.Media)
+		t.Errorf("media recovery point %d", m.Media)
 	}
 	if calls := s.calls(); !slices.Equal(calls, []string{"rcdmqimg -m QM.1 -t all *"}) {
 		t.Errorf("ran %q", calls)
 	}
 	s.change(func(m *fakemq.Manager) { m.ImageCode = 28 })
-	if _, state, err := s.writer().Do(t.Context(), images); state != plugins.Failed || !contains(err, "exit code 28") {
+	if _, state, err := s.writer().Do(t.Context(), images); state != plugins.Failed || !errorContains(err, "exit code 28") {
 		t.Errorf("%s, %v", state, err)
 	}
 	if _, state, err := s.writer().Do(t.Context(), mqscCommand(s.name, "RESET QMGR TYPE(ADVANCELOG)")); state != plugins.Done || err != nil {
@@ -332,55 +250,116 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// Of every command one of three things is known.
-func TestOutcomes(t *testing.T) {
+func TestDoOutcomes(t *testing.T) {
 	wants := map[fakemq.Behaviour]plugins.State{
 		"": plugins.Done, fakemq.Refusing: plugins.Failed, fakemq.Failing: plugins.Failed,
-		fakemq.Hanging: plugins.Unknown, fakemq.Stubborn: plugins.Unknown, fakemq.Half: plugins.Unknown,
+		fakemq.Hanging: plugins.Unknown, fakemq.IgnoringSignals: plugins.Unknown, fakemq.Half: plugins.Unknown,
 		fakemq.German: plugins.Unknown, fakemq.Killed: plugins.Unknown, fakemq.Another: plugins.Unknown, fakemq.Garbage: plugins.Unknown,
 	}
 	type outcome struct {
-		state plugins.State
-		err   error
-		late  bool
+		state    plugins.State
+		err      error
+		timedOut bool
 	}
 	var mu sync.Mutex
 	outcomes := map[fakemq.Behaviour]outcome{}
-	var all sync.WaitGroup
-	for how := range wants {
-		s := newStation(t, case18())
-		s.must(s.host.Behave("runmqsc", how))
+	var wg sync.WaitGroup
+	for behaviour := range wants {
+		s := newFixture(t, defaultManager())
+		s.must(s.host.Behave("runmqsc", behaviour))
 		w := s.writer()
-		all.Go(func() {
+		wg.Go(func() {
 			ctx, cancel := context.WithCancel(t.Context())
-			if how == fakemq.Hanging || how == fakemq.Stubborn {
+			if behaviour == fakemq.Hanging || behaviour == fakemq.IgnoringSignals {
 				ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 			}
 			defer cancel()
 			_, state, err := w.Do(ctx, mqscCommand(s.name, "RESET QMGR TYPE(ADVANCELOG)"))
 			mu.Lock()
 			defer mu.Unlock()
-			outcomes[how] = outcome{state, err, ctx.Err() != nil}
+			outcomes[behaviour] = outcome{state, err, ctx.Err() != nil}
 		})
 	}
-	all.Wait()
-	for how, want := range wants {
-		got := outcomes[how]
+	wg.Wait()
+	for behaviour, want := range wants {
+		got := outcomes[behaviour]
 		if got.state != want || (got.err == nil) != (want == plugins.Done) {
-			t.Errorf("as %q: %s, %v", how, got.state, got.err)
+			t.Errorf("as %q: %s, %v", behaviour, got.state, got.err)
 		}
-		if late := new(connect.Timeout); got.late && (!errors.As(got.err, &late) || !late.Ended) {
-			t.Errorf("as %q: %v", how, got.err)
+		if timeout := new(connect.Timeout); got.timedOut && (!errors.As(got.err, &timeout) || !timeout.Ended) {
+			t.Errorf("as %q: %v", behaviour, got.err)
 		}
 	}
 }
 
 func TestClosedWriter(t *testing.T) {
-	s := newStation(t, case18())
-	w, err := s.dial.Writer(t.Context())
+	s := newFixture(t, defaultManager())
+	w, err := s.dialer.Writer(t.Context())
 	s.must(err)
 	s.must(errors.Join(w.Close(), w.Close()))
-	if _, state, err := w.Remove(t.Context(), s.removal(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !s.there(100) {
+	if _, state, err := w.Remove(t.Context(), s.removal(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !s.exists(100) {
 		t.Errorf("%s, %v", state, err)
+	}
+}
+
+func TestDryRunHasNoWriter(t *testing.T) {
+	s := newFixture(t, defaultManager())
+	target := mq.Target{Name: s.name, Platform: mq.Multiplatforms}
+	for _, mode := range []connect.Mode{connect.NoMode, connect.Plan} {
+		if _, err := connect.New(mode, map[string]connect.Dialer{s.name: s.dialer}).Writer(t.Context(), target, Driver{}); !errors.Is(err, connect.ErrDryRun) {
+			t.Errorf("mode %d: %v", mode, err)
+		}
+	}
+	if calls := s.calls(); len(calls) > 0 {
+		t.Errorf("ran %q", calls)
+	}
+}
+
+func mqscCommand(name, text string) plugins.Command {
+	return plugins.Command{Language: mq.MQSC, QueueManager: name, Text: text}
+}
+
+// BenchmarkRemove lists and deletes many extents.
+func BenchmarkRemove(b *testing.B) {
+	const count = 20_000
+	for b.Loop() {
+		b.StopTimer()
+		dir := b.TempDir()
+		names := make([]string, count)
+		for i := range names {
+			names[i] = mq.ExtentName(i)
+			if err := os.WriteFile(filepath.Join(dir, names[i]), nil, 0o600); err != nil {
+				b.Fatal(err)
+			}
+		}
+		s := openSession(b, local.Settings{})
+		opened, err := s.host.Files.OpenDir(b.Context(), dir)
+		if err != nil {
+			b.Fatal(err)
+		}
+		w := newWriter(s)
+		w.logDirs["QM1"] = &logDir{Dir: opened, path: dir}
+		s.statuses.latest["QM1"] = logStatus{path: dir, logType: "LINEAR", current: mq.ExtentName(count), restart: mq.ExtentName(count)}
+		removals := make([]connect.Removal, count)
+		for i, name := range names {
+			info, err := os.Lstat(filepath.Join(dir, name))
+			if err != nil {
+				b.Fatal(err)
+			}
+			removals[i] = connect.Removal{Segment: recovery.SegmentID{QueueManager: "QM1", Name: name}, Fingerprint: fingerprintOf(info)}
+		}
+		b.StartTimer()
+		start := time.Now()
+		if _, err := s.host.Files.List(b.Context(), dir); err != nil {
+			b.Fatal(err)
+		}
+		listTime := time.Since(start)
+		for _, r := range removals {
+			if _, state, err := w.Remove(b.Context(), r); state != plugins.Done {
+				b.Fatal(err)
+			}
+		}
+		b.ReportMetric(float64(listTime.Microseconds())/count, "µs/listed")
+		b.ReportMetric(float64((time.Since(start)-listTime).Microseconds())/count, "µs/removed")
 	}
 }

@@ -14,11 +14,11 @@ import (
 
 // dataCheck is one kind of data that the z/OS tasks read.
 type dataCheck struct {
-	what      string
-	facts     zos.Wanted
-	uses      []platform.Use
-	groupOnly bool
-	optional  bool
+	description string
+	facts       zos.Wanted
+	uses        []platform.Use
+	groupOnly   bool
+	optional    bool
 }
 
 var (
@@ -28,23 +28,23 @@ var (
 
 	// Each check reads its facts in addition to those of the checks before it.
 	dataChecks = []dataCheck{
-		{what: "members and active logs (DISPLAY GROUP, DISPLAY LOG)", facts: zos.Logs, uses: forAll},
-		{what: "structures and their backups (DISPLAY CFSTRUCT, DISPLAY CFSTATUS)", facts: zos.Structures | zos.Backups | zos.Connections, uses: forAll, groupOnly: true},
-		{what: "restart RBAs (DISPLAY USAGE)", facts: zos.Usage, uses: forDelete},
-		{what: "archive settings (DISPLAY ARCHIVE)", facts: zos.Archives, uses: forDelete},
-		{what: "BSDS of each member (CSQJU004)", facts: zos.BSDS, uses: forDelete},
-		{what: "catalog entries of the archive logs (LISTCAT)", facts: zos.ArchiveCatalog, uses: forDelete},
-		{what: "shared message data sets (DISPLAY SMDS, LISTCAT)", facts: zos.DataSets | zos.Catalog, uses: forPlan, groupOnly: true},
-		{what: "backup table in Db2 (CSQ.ADMIN_B_STRBACKUP)", facts: zos.Repository, uses: forPlan, groupOnly: true, optional: true},
-		{what: "console messages (SYSLOG)", facts: zos.Messages, uses: forPlan, optional: true},
+		{description: "members and active logs (DISPLAY GROUP, DISPLAY LOG)", facts: zos.Logs, uses: forAll},
+		{description: "structures and their backups (DISPLAY CFSTRUCT, DISPLAY CFSTATUS)", facts: zos.Structures | zos.Backups | zos.Connections, uses: forAll, groupOnly: true},
+		{description: "restart RBAs (DISPLAY USAGE)", facts: zos.Usage, uses: forDelete},
+		{description: "archive settings (DISPLAY ARCHIVE)", facts: zos.Archives, uses: forDelete},
+		{description: "BSDS of each member (CSQJU004)", facts: zos.BSDS, uses: forDelete},
+		{description: "catalog entries of the archive logs (LISTCAT)", facts: zos.ArchiveCatalog, uses: forDelete},
+		{description: "shared message data sets (DISPLAY SMDS, LISTCAT)", facts: zos.DataSets | zos.Catalog, uses: forPlan, groupOnly: true},
+		{description: "backup table in Db2 (CSQ.ADMIN_B_STRBACKUP)", facts: zos.Repository, uses: forPlan, groupOnly: true, optional: true},
+		{description: "console messages (SYSLOG)", facts: zos.Messages, uses: forPlan, optional: true},
 	}
 )
 
 // Preflight runs the queries of the z/OS tasks and checks the members. It cannot
 // test the authority to change anything: no query reports RACF access.
-func (Driver) Preflight(ctx context.Context, asker mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
-	queries := &queryLog{asker: asker, cache: map[mq.Question]response{}}
-	var rows []platform.Checked
+func (Driver) Preflight(ctx context.Context, querier mq.Asker, target mq.Target, needs platform.Needs) []platform.Checked {
+	queries := &queryLog{querier: querier, cache: map[mq.Question]response{}}
+	var results []platform.Checked
 	var group zos.Group
 	var wanted zos.Wanted
 	for _, check := range dataChecks {
@@ -57,23 +57,23 @@ func (Driver) Preflight(ctx context.Context, asker mq.Asker, target mq.Target, n
 		queries.sent = nil
 		var err error
 		if group, err = zos.Read(ctx, queries, target, wanted); err != nil {
-			return append(rows, platform.Checked{What: check.what, For: uses, Verdict: platform.Unknown, Detail: err.Error(), Questions: []string{}})
+			return append(results, platform.Checked{What: check.description, For: uses, Verdict: platform.Unknown, Detail: err.Error(), Questions: []string{}})
 		}
 		problems := slices.DeleteFunc(slices.Clone(group.Open), func(f finding.Finding) bool { return slices.Contains(earlier, f) })
-		row := queries.row(problems)
-		row.What, row.For, row.Wanted = check.what, uses, check.optional
-		rows = append(rows, row)
+		result := queries.evaluate(problems)
+		result.What, result.For, result.Wanted = check.description, uses, check.optional
+		results = append(results, result)
 	}
 	if target.Group && queries.answered {
-		rows = append(rows, memberRows(&group, target, needs)...)
+		results = append(results, checkMembers(&group, target, needs)...)
 	}
-	return rows
+	return results
 }
 
-// memberRows compares the members that the group reports with the configuration.
-func memberRows(group *zos.Group, target mq.Target, needs platform.Needs) []platform.Checked {
-	questions := []string{mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY GROUP"}.String()}
-	configured := platform.Checked{What: "every member is configured", For: needs.Filter(forAll...), Verdict: platform.Yes, Questions: questions}
+// checkMembers compares the members that the group reports with the configuration.
+func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []platform.Checked {
+	queries := []string{mq.Question{Language: mq.MQSC, QueueManager: target.Name, Text: "DISPLAY GROUP"}.String()}
+	configured := platform.Checked{What: "every member is configured", For: needs.Filter(forAll...), Verdict: platform.Yes, Questions: queries}
 	for _, m := range group.Members {
 		if !target.Owns(m.Name) {
 			configured.Verdict = platform.No
@@ -84,7 +84,7 @@ func memberRows(group *zos.Group, target mq.Target, needs platform.Needs) []plat
 		return []platform.Checked{configured}
 	}
 	// A task can name its own member or a fallback, so this one is optional.
-	backup := platform.Checked{What: "backup member is active", For: []platform.Use{platform.ForBackup}, Wanted: true, Verdict: platform.No, Questions: questions}
+	backup := platform.Checked{What: "backup member is active", For: []platform.Use{platform.ForBackup}, Wanted: true, Verdict: platform.No, Questions: queries}
 	switch m, ok := group.Member(target.Backup); {
 	case target.Backup == "":
 		backup.Detail = `no backup member is configured; set "backup_queue_manager" in the sharing_group block`
@@ -100,45 +100,46 @@ func memberRows(group *zos.Group, target mq.Target, needs platform.Needs) []plat
 
 // queryLog sends each query once and records the new ones.
 type queryLog struct {
-	asker    mq.Asker
+	querier  mq.Asker
 	cache    map[mq.Question]response
 	sent     []mq.Question
 	answered bool // at least one query succeeded
 }
 
 type response struct {
-	answer mq.Answer
-	err    error
+	response mq.Answer
+	err      error
 }
 
 func (l *queryLog) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	r, ok := l.cache[q]
 	if !ok {
-		r.answer, r.err = l.asker.Ask(ctx, q)
+		r.response, r.err = l.querier.Ask(ctx, q)
 		l.cache[q] = r
 		l.sent = append(l.sent, q)
 		l.answered = l.answered || r.err == nil
 	}
-	return r.answer, r.err
+	return r.response, r.err
 }
 
-// row judges the queries in l.sent by the problems that the parsers reported.
-func (l *queryLog) row(problems []finding.Finding) platform.Checked {
-	row := platform.Checked{Verdict: platform.Yes, Questions: []string{}}
+// evaluate returns the result for the queries in l.sent, given the problems that the
+// parsers reported.
+func (l *queryLog) evaluate(problems []finding.Finding) platform.Checked {
+	result := platform.Checked{Verdict: platform.Yes, Questions: []string{}}
 	unanswered, rejected := false, false
 	for _, q := range l.sent {
-		row.Questions = append(row.Questions, q.String())
+		result.Questions = append(result.Questions, q.String())
 		err := l.cache[q].err
 		unanswered = unanswered || err != nil
 		rejected = rejected || errors.As(err, new(*mq.Failed))
 	}
 	switch {
 	case len(problems) > 0 && (rejected || !unanswered):
-		row.Verdict, row.Detail = platform.No, problems[0].Text
+		result.Verdict, result.Detail = platform.No, problems[0].Text
 	case len(problems) > 0:
-		row.Verdict, row.Detail = platform.Unknown, problems[0].Text
+		result.Verdict, result.Detail = platform.Unknown, problems[0].Text
 	case len(l.sent) == 0 || !l.answered:
-		row.Verdict, row.Detail = platform.Unknown, "not tested: an earlier query failed"
+		result.Verdict, result.Detail = platform.Unknown, "not tested: an earlier query failed"
 	}
-	return row
+	return result
 }

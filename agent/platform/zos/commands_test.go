@@ -10,9 +10,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// What a person submits for an archive log on z/OS. A migrated one is deleted where
-// it is: with NONVSAM it would be recalled first.
-func TestDataSetStatements(t *testing.T) {
+// A migrated archive log is deleted without NONVSAM, which would recall it first.
+func TestCommands(t *testing.T) {
 	cases := map[string]struct {
 		kind     plugins.Kind
 		name     string
@@ -20,12 +19,12 @@ func TestDataSetStatements(t *testing.T) {
 		language mq.Language
 		want     string // empty: refused
 	}{
-		"a delete":              {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
-		"of a migrated one":     {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{plugins.ItemMigrated}, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
-		"a move":                {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001", nil, mq.TSO, "HMIGRATE 'MQP.QMA1.ARC2.A0000001' WAIT"},
-		"a generic name":        {plugins.KindDelete, "MQP.*", nil, "", ""},
-		"a move of more":        {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001' 'B", nil, "", ""},
-		"what there is none of": {plugins.KindMarkArchived, "MQP.QMA1.ARC2.A0000001", nil, "", ""},
+		"delete":             {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
+		"delete migrated":    {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{plugins.ItemMigrated}, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
+		"migrate":            {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001", nil, mq.TSO, "HMIGRATE 'MQP.QMA1.ARC2.A0000001' WAIT"},
+		"generic name":       {plugins.KindDelete, "MQP.*", nil, "", ""},
+		"two names":          {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001' 'B", nil, "", ""},
+		"unsupported action": {plugins.KindMarkArchived, "MQP.QMA1.ARC2.A0000001", nil, "", ""},
 	}
 	for name, c := range cases {
 		action := plugins.Action{Kind: c.kind, Segment: recovery.SegmentID{QueueManager: "QMA1", Name: c.name}, Items: c.items}
@@ -41,10 +40,10 @@ func TestDataSetStatements(t *testing.T) {
 	}
 }
 
-// Nothing is asked or sent in the language of such statements: the gate refuses it.
-func TestTSOIsNoLanguage(t *testing.T) {
+// Plugins must not be able to send TSO commands.
+func TestTSOIsNotClassified(t *testing.T) {
 	if mq.TSO.Known() {
-		t.Error("TSO is a language of questions")
+		t.Error("TSO is a known query language")
 	}
 	for _, text := range []string{"HMIGRATE 'A.B' WAIT", "DELETE 'A.B'"} {
 		if class, _, err := classify.Classify(mq.TSO, text); err == nil {

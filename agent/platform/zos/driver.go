@@ -36,8 +36,8 @@ func (Driver) Info() platform.Info {
 }
 
 // Observe reads the archive logs of all members.
-func (Driver) Observe(ctx context.Context, asker mq.Asker, target mq.Target, task platform.Retention) (platform.Snapshot, error) {
-	group, err := zos.Read(ctx, asker, target, archives.Wanted|zos.FailureFacts)
+func (Driver) Observe(ctx context.Context, querier mq.Asker, target mq.Target, task platform.Retention) (platform.Snapshot, error) {
+	group, err := zos.Read(ctx, querier, target, archives.Wanted|zos.FailureFacts)
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
@@ -98,7 +98,7 @@ func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugin
 	case plugins.KindArchive:
 		c, err = migrateDataSet(action.Segment)
 	default:
-		err = fmt.Errorf("%s %s: there is no statement for it on z/OS", action.Kind, action.Object)
+		err = fmt.Errorf("%s %s: z/OS has no command for this action", action.Kind, action.Object)
 	}
 	if err != nil {
 		return nil, err
@@ -113,13 +113,13 @@ func (Driver) RestoreCommands(id recovery.SegmentID, _ connect.Store) ([]plugins
 
 // InProgress reports whether the structure of a BACKUP CFSTRUCT is being backed
 // up. It cannot tell for other commands.
-func (Driver) InProgress(ctx context.Context, asker mq.Asker, target mq.Target, c plugins.Command) (running, known bool) {
+func (Driver) InProgress(ctx context.Context, querier mq.Asker, target mq.Target, c plugins.Command) (running, known bool) {
 	command, err := mqsc.ParseCommand(c.Text)
 	if err != nil || !strings.EqualFold(command.Verb, "BACKUP") {
 		return false, false
 	}
 	names, _ := command.Get("CFSTRUCT")
-	group, err := zos.Read(ctx, asker, target, zos.Structures|zos.Backups)
+	group, err := zos.Read(ctx, querier, target, zos.Structures|zos.Backups)
 	if err != nil || len(names) != 1 {
 		return false, false
 	}

@@ -28,17 +28,17 @@ func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	case scope == "*":
 		return fmt.Errorf("%s %s: CMDSCOPE(*) sends it to every member", command.Verb, command.Object())
 	case scope != "" && !target.Owns(scope):
-		return fmt.Errorf("%s %s: CMDSCOPE(%s) sends it to a queue manager that is not of %s", command.Verb, command.Object(), scope, target.Name)
+		return fmt.Errorf("%s %s: CMDSCOPE(%s) names a queue manager outside %s", command.Verb, command.Object(), scope, target.Name)
 	case scope != "" && scope != c.QueueManager:
-		return fmt.Errorf("%s %s: CMDSCOPE(%s) sends it on, and it is for %s", command.Verb, command.Object(), scope, c.QueueManager)
+		return fmt.Errorf("%s %s: CMDSCOPE(%s) does not match the command's queue manager %s", command.Verb, command.Object(), scope, c.QueueManager)
 	case scope == "" && target.Group && c.QueueManager == target.Name && writesLog(command):
-		return fmt.Errorf("%s %s: it does not say which member of %s carries it out (CMDSCOPE)", command.Verb, command.Object(), target.Name)
+		return fmt.Errorf("%s %s: CMDSCOPE must name the member of %s that runs it", command.Verb, command.Object(), target.Name)
 	}
 	return nil
 }
 
-// writesLog tells whether a command fills or switches the log of the member that
-// carries it out.
+// writesLog reports whether a command fills or switches the log of the member that runs
+// it.
 func writesLog(c mqsc.Command) bool {
 	verb := strings.ToUpper(c.Verb)
 	return verb == "BACKUP" || strings.HasPrefix(verb, "ARC")

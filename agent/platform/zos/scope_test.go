@@ -8,40 +8,40 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A BACKUP without CMDSCOPE runs on whichever member got it and floods that
-// log; CMDSCOPE names another than the plan says to people.
-func TestScopeAtAMember(t *testing.T) {
+// Without CMDSCOPE, a BACKUP fills the log of whichever member receives it. With the
+// wrong CMDSCOPE, it runs on a different member than the plan shows.
+func TestCheckScope(t *testing.T) {
 	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
-	single := mq.Target{Name: "QM01", Platform: mq.ZOS}
+	standAlone := mq.Target{Name: "QM01", Platform: mq.ZOS}
 	tests := []struct {
-		name   string
-		target mq.Target
-		to     string
-		text   string
-		wrong  string
+		name    string
+		target  mq.Target
+		to      string
+		text    string
+		wantErr string
 	}{
-		{"a backup on its member", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)", ""},
+		{"matching member", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)", ""},
 		{"quoted", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE('QMBK')", ""},
 		{"no scope, to the member itself", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1)", ""},
 		{"blank scope", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(' ')", ""},
-		{"no scope, to the group", group, "QSG1", "BACKUP CFSTRUCT(APPSTR1)", "does not say which member"},
-		{"archive of anybody's log", group, "QSG1", "ARC LOG", "does not say which member"},
-		{"a definition of the whole group", group, "QSG1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(112)", ""},
-		{"another member", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA1)", "sends it on"},
-		{"a stranger", group, "QMBK", "ARCHIVE LOG CMDSCOPE(QMX1)", "not of QSG1"},
-		{"everybody", group, "QMBK", "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(*)", "every member"},
-		{"a single one", single, "QM01", "ARCHIVE LOG", ""},
-		{"a single one, elsewhere", single, "QM01", "ARCHIVE LOG CMDSCOPE(QM02)", "not of QM01"},
+		{"no scope, to the group", group, "QSG1", "BACKUP CFSTRUCT(APPSTR1)", "must name the member"},
+		{"archive of anybody's log", group, "QSG1", "ARC LOG", "must name the member"},
+		{"group-wide definition", group, "QSG1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(112)", ""},
+		{"another member", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA1)", "does not match"},
+		{"not a member", group, "QMBK", "ARCHIVE LOG CMDSCOPE(QMX1)", "outside QSG1"},
+		{"all members", group, "QMBK", "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(*)", "every member"},
+		{"stand-alone", standAlone, "QM01", "ARCHIVE LOG", ""},
+		{"stand-alone, other scope", standAlone, "QM01", "ARCHIVE LOG CMDSCOPE(QM02)", "outside QM01"},
 		{"unreadable", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1", ":"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			err := Driver{}.CheckScope(test.target, "", plugins.Command{Language: mq.MQSC, QueueManager: test.to, Text: test.text})
 			switch {
-			case test.wrong == "" && err != nil:
+			case test.wantErr == "" && err != nil:
 				t.Error(err)
-			case test.wrong != "" && (err == nil || !strings.Contains(err.Error(), test.wrong)):
-				t.Errorf("got %v, want %q", err, test.wrong)
+			case test.wantErr != "" && (err == nil || !strings.Contains(err.Error(), test.wantErr)):
+				t.Errorf("got %v, want %q", err, test.wantErr)
 			}
 		})
 	}

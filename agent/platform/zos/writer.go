@@ -89,11 +89,11 @@ func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Answer, 
 // send submits a command. check returns nil if the reply reports success, a
 // *MessageError if it reports failure, and another error if it reports neither.
 func (w writer) send(ctx context.Context, c plugins.Command, check func(command string, reply []byte) error) (mq.Answer, plugins.State, error) {
-	answer, err := w.Submit(ctx, c)
+	response, err := w.Submit(ctx, c)
 	if err == nil {
-		err = check(c.Text, answer.Body)
+		err = check(c.Text, response.Body)
 	}
-	return answer, connect.Outcome(err), err
+	return response, connect.Outcome(err), err
 }
 
 func checkMQSC(command string, reply []byte) error {
@@ -161,12 +161,12 @@ func (writer) MarkArchived(_ context.Context, id recovery.SegmentID) (mq.Answer,
 	return mq.Answer{}, plugins.Failed, fmt.Errorf("marking %s as archived on z/OS: %w", id, errors.ErrUnsupported)
 }
 
-// Save fails with [ErrNoStores].
+// Save fails with [connect.ErrNoStores].
 func (writer) Save(context.Context, recovery.SegmentID, connect.Store) (connect.Content, error) {
 	return connect.Content{}, connect.ErrNoStores
 }
 
-// Restore fails with [ErrNoStores].
+// Restore fails with [connect.ErrNoStores].
 func (writer) Restore(context.Context, recovery.Copy, connect.Store, io.Reader) (mq.Answer, error) {
 	return mq.Answer{}, connect.ErrNoStores
 }

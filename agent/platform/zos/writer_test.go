@@ -26,7 +26,7 @@ func (c *cannedReply) Submit(_ context.Context, command plugins.Command) (mq.Ans
 	return mq.Answer{Body: []byte(c.body)}, c.err
 }
 
-func TestZOSOutcomeComesFromTheReply(t *testing.T) {
+func TestOutcomeFromReply(t *testing.T) {
 	id := recovery.SegmentID{QueueManager: "QM01", Name: "MQ.QM01.ARC1.A0000001"}
 	const (
 		backup         = "BACKUP CFSTRUCT(APP1) CMDSCOPE(QM01)"

@@ -12,11 +12,11 @@ import (
 	"time"
 )
 
-// behave runs a command in the way that it is told to.
-func (c *call) behave(how Behaviour, command func(*call) int) int {
-	answer := new(bytes.Buffer)
-	out := c.out
-	switch how {
+// run runs command with the given behaviour.
+func (c *call) run(behaviour Behaviour, command func(*call) int) int {
+	captured := new(bytes.Buffer)
+	out := c.stdout
+	switch behaviour {
 	case "":
 		return command(c)
 	case Garbage:
@@ -26,24 +26,24 @@ func (c *call) behave(how Behaviour, command func(*call) int) int {
 		fmt.Fprintln(out, "AMQ8146E: IBM MQ queue manager not available.")
 		return 20
 	case Refusing:
-		fmt.Fprintf(out, "Starting MQSC for queue manager %s.\n     1 : X\nAMQ8135E: Not authorized.\nOne MQSC command read.\n", c.manager())
+		fmt.Fprintf(out, "Starting MQSC for queue manager %s.\n     1 : X\nAMQ8135E: Not authorized.\nOne MQSC command read.\n", c.managerName())
 		return 10
-	case Hanging, Stubborn, Dripping, Flooding:
-		endless(out, how)
+	case Hanging, IgnoringSignals, Trickling, Flooding:
+		hang(out, behaviour)
 	}
-	c.out = answer
+	c.stdout = captured
 	code := command(c)
-	text := answer.String()
-	switch how {
+	text := captured.String()
+	switch behaviour {
 	case German:
 		text = german.Replace(text)
 	case Another:
-		text = strings.ReplaceAll(text, c.manager(), "OTHER")
+		text = strings.ReplaceAll(text, c.managerName(), "OTHER")
 	case Half, Killed:
 		text = text[:len(text)/2]
 	}
 	_, _ = io.WriteString(out, text)
-	switch how {
+	switch behaviour {
 	case Forking:
 		child := exec.CommandContext(context.Background(), "sleep", "30")
 		child.Stdout = os.Stdout
@@ -51,21 +51,21 @@ func (c *call) behave(how Behaviour, command func(*call) int) int {
 			return 98
 		}
 	case Killed:
-		_ = self().Kill()
+		_ = currentProcess().Kill()
 		time.Sleep(time.Minute)
 	}
 	return code
 }
 
-// endless does not come back.
-func endless(out io.Writer, how Behaviour) {
-	if how == Stubborn {
+// hang never returns.
+func hang(out io.Writer, behaviour Behaviour) {
+	if behaviour == IgnoringSignals {
 		signal.Ignore()
 	}
 	block := bytes.Repeat([]byte("QMNAME(QM1)\n"), 1<<16)
 	for {
-		switch how {
-		case Dripping:
+		switch behaviour {
+		case Trickling:
 			_, _ = out.Write([]byte("A"))
 			time.Sleep(10 * time.Millisecond)
 		case Flooding:
@@ -76,7 +76,7 @@ func endless(out io.Writer, how Behaviour) {
 	}
 }
 
-func self() *os.Process {
+func currentProcess() *os.Process {
 	p, err := os.FindProcess(os.Getpid())
 	if err != nil {
 		panic(err)
@@ -84,8 +84,8 @@ func self() *os.Process {
 	return p
 }
 
-// german turns what runmqsc prints around its answers into German. Attributes
-// and ids are the same in every language.
+// german translates runmqsc's prose. Attributes and message IDs are the same in every
+// language.
 var german = strings.NewReplacer(
 	"Starting MQSC for queue manager ", "MQSC für Warteschlangenmanager starten: ",
 	"Display Queue Manager Status Details.", "Details zum Warteschlangenmanagerstatus anzeigen.",

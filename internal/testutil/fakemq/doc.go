@@ -1,11 +1,9 @@
-// Package fakemq stands in for the commands of IBM MQ in tests: runmqsc, dspmq,
-// dspmqinf and rcdmqimg, over a state file and a tree that it lays out. The
-// commands are a small program, or the test's own, under other names; a package
-// that uses them calls [Main] first of all in its TestMain, and [Prepare] before
-// its tests.
+// Package fakemq provides fake runmqsc, dspmq, dspmqinf and rcdmqimg commands for tests.
+// They operate on a state file and a directory tree, and are symbolic links to a small
+// program or to the test binary. A package that uses them calls [Main] first in its
+// TestMain, then [Prepare].
 //
-// It is no simulator. It keeps no messages, and its recovery points are where a
-// test puts them. It answers what mqhk asks, marks and removes extents by the
-// rules of a queue manager (case 36, and who removes under which LogManagement),
-// and misbehaves when it is told to.
+// It is not a simulator: it stores no messages, and tests set its recovery points. It
+// answers mqhk's queries, follows MQ's rules for SET LOG ARCHIVED and LogManagement, and
+// can inject faults.
 package fakemq

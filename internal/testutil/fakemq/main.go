@@ -12,23 +12,22 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 )
 
-// commands are what the machine can run.
 var commands = map[string]func(*call) int{"runmqsc": runmqsc, "dspmq": dspmq, "dspmqinf": dspmqinf, "rcdmqimg": rcdmqimg}
 
-// call is one command that is run.
+// call is one invocation of a command.
 type call struct {
-	name string
-	bin  string
-	args []string
-	in   io.Reader
-	out  io.Writer
-	err  io.Writer
+	name   string
+	bin    string
+	args   []string
+	stdin  io.Reader
+	stdout io.Writer
+	stderr io.Writer
 }
 
-// Main runs a command and ends the process when the program was started as one,
-// and else comes back.
+// Main runs a fake command and exits if the process was started under the name of one.
+// Otherwise it returns.
 func Main() {
-	path, err := exec.LookPath(os.Args[0]) // by its path, or found in PATH
+	path, err := exec.LookPath(os.Args[0]) // os.Args[0] may be a bare name
 	if err != nil {
 		path = os.Args[0]
 	}
@@ -47,9 +46,9 @@ func Run(bin string, argv []string, stdin io.Reader, stdout, stderr io.Writer) (
 		return 0, false
 	}
 	c := &call{name, bin, argv[1:], stdin, stdout, stderr}
-	var how Behaviour
-	err := with(c.bin, func(s *state) error {
-		how = s.Behaves[name]
+	var behaviour Behaviour
+	err := updateState(c.bin, func(s *state) error {
+		behaviour = s.Behaviours[name]
 		s.Calls = append(s.Calls, strings.Join(append([]string{name}, c.args...), " "))
 		return nil
 	})
@@ -57,11 +56,11 @@ func Run(bin string, argv []string, stdin io.Reader, stdout, stderr io.Writer) (
 		fmt.Fprintln(stderr, err)
 		return 99, true
 	}
-	return c.behave(how, command), true
+	return c.run(behaviour, command), true
 }
 
-// the queue manager of a command: its first argument, or that behind -m.
-func (c *call) manager() string {
+// managerName returns the argument of -m, or else the last argument.
+func (c *call) managerName() string {
 	for i, arg := range c.args {
 		if arg == "-m" && i+1 < len(c.args) {
 			return c.args[i+1]
@@ -73,29 +72,29 @@ func (c *call) manager() string {
 	return ""
 }
 
-// on does something with the queue manager of a command. The error is told as a
-// command of MQ does.
-func (c *call) on(do func(*state, *Manager) int) int {
+// withManager calls do with the command's queue manager and returns its exit code. It
+// reports errors as an MQ command would.
+func (c *call) withManager(do func(*state, *Manager) int) int {
 	code := 0
-	err := with(c.bin, func(s *state) error {
-		m, err := s.manager(c.manager())
+	err := updateState(c.bin, func(s *state) error {
+		m, err := s.manager(c.managerName())
 		if err != nil {
-			fmt.Fprintln(c.err, "AMQ7048E: The queue manager name is either not valid or not known.")
+			fmt.Fprintln(c.stderr, "AMQ7048E: The queue manager name is either not valid or not known.")
 			code = 36
-			return nil //nolint:nilerr // it was told, as a command tells it
+			return nil //nolint:nilerr // reported through stderr and the exit code
 		}
 		code = do(s, m)
 		return nil
 	})
 	if err != nil {
-		fmt.Fprintln(c.err, err)
+		fmt.Fprintln(c.stderr, err)
 		return 71
 	}
 	return code
 }
 
 func dspmq(c *call) int {
-	return c.on(func(_ *state, m *Manager) int {
+	return c.withManager(func(_ *state, m *Manager) int {
 		status := m.Status
 		switch {
 		case status == "" && m.Ended:
@@ -103,45 +102,45 @@ func dspmq(c *call) int {
 		case status == "":
 			status = "Running"
 		}
-		fmt.Fprintf(c.out, "QMNAME(%s)%*sSTATUS(%s)\n    INSTANCE(host1) MODE(Active)\n", m.Name, max(1, 50-len(m.Name)), "", status)
+		fmt.Fprintf(c.stdout, "QMNAME(%s)%*sSTATUS(%s)\n    INSTANCE(host1) MODE(Active)\n", m.Name, max(1, 50-len(m.Name)), "", status)
 		return 0
 	})
 }
 
 func dspmqinf(c *call) int {
-	return c.on(func(s *state, m *Manager) int {
-		fmt.Fprint(c.out, s.stanza(m))
+	return c.withManager(func(s *state, m *Manager) int {
+		fmt.Fprint(c.stdout, s.stanza(m))
 		return 0
 	})
 }
 
-// rcdmqimg moves the media recovery point to where the log is written, and a
-// checkpoint the restart point with it.
+// rcdmqimg moves both recovery points to the current extent, as media images and a
+// checkpoint would.
 func rcdmqimg(c *call) int {
-	return c.on(func(_ *state, m *Manager) int {
+	return c.withManager(func(_ *state, m *Manager) int {
 		switch {
 		case m.Ended:
-			fmt.Fprintln(c.err, "AMQ8146E: IBM MQ queue manager not available.")
+			fmt.Fprintln(c.stderr, "AMQ8146E: IBM MQ queue manager not available.")
 			return 40
 		case m.LogType == "CIRCULAR":
-			fmt.Fprintln(c.err, "AMQ7044E: Media recovery not allowed.")
+			fmt.Fprintln(c.stderr, "AMQ7044E: Media recovery not allowed.")
 			return 68
 		case m.ImageCode != 0:
-			fmt.Fprintln(c.err, "the images were not recorded")
+			fmt.Fprintln(c.stderr, "the images were not recorded")
 			return m.ImageCode
 		}
-		fmt.Fprintln(c.out, "Media image for object A, type qlocal recorded.")
+		fmt.Fprintln(c.stdout, "Media image for object A, type qlocal recorded.")
 		m.Media, m.Restart = m.Current, m.Current
-		if err := m.keepHouse(); err != nil {
-			fmt.Fprintln(c.err, err)
+		if err := m.reuseExtents(); err != nil {
+			fmt.Fprintln(c.stderr, err)
 			return 71
 		}
 		return 0
 	})
 }
 
-func extentOr(number int, told bool) string {
-	if !told {
+func extentOrBlank(number int, isShown bool) string {
+	if !isShown {
 		return " "
 	}
 	return mq.ExtentName(number)

@@ -8,49 +8,47 @@ import (
 	"sync"
 )
 
-// own is the commands as a program of their own, once [Prepare] was called.
-var own struct {
-	once     sync.Once
-	prepared bool
-	dir      string // that it is in
-	file     string // empty: it could not be built
+// helper is the separately built program; see [Prepare].
+var helper struct {
+	once      sync.Once
+	isEnabled bool
+	dir       string // temporary directory
+	file      string // empty if the build failed
 }
 
-// Prepare lets the commands be a program of their own, which the first host that
-// [New] lays out has built: a fuzz target, whose package is begun again and again,
-// mostly needs none. It gives what removes it in the end. The test's own program
-// would do, and does where the program can't be built; but tests start the
-// commands a thousand times, and it is large, and slow to start under the race
-// detector.
+// Prepare makes the commands use a small separate program, and returns a function that
+// deletes it. The test binary is the fallback, but it is slow to start under the race
+// detector. The program is built by the first call of [New], so fuzz workers that need no
+// host do not build it.
 func Prepare() (remove func()) {
-	own.prepared = true
+	helper.isEnabled = true
 	return func() {
-		if own.dir != "" {
-			_ = os.RemoveAll(own.dir) // a temporary folder
+		if helper.dir != "" {
+			_ = os.RemoveAll(helper.dir) // best effort
 		}
 	}
 }
 
 func build() {
-	dir, err := os.MkdirTemp("", "mqhk-standin-")
+	dir, err := os.MkdirTemp("", "mqhk-fakemq-")
 	if err != nil {
 		return
 	}
-	own.dir = dir
+	helper.dir = dir
 	file := filepath.Join(dir, "mq")
 	command := exec.CommandContext(context.Background(), "go", "build", "-ldflags=-w", "-o", file, "github.com/mqhk/mqhk/internal/testutil/fakemq/prog")
 	if command.Run() == nil {
-		own.file = file
+		helper.file = file
 	}
 }
 
-// theProgram is what the commands are links to.
-func theProgram() (string, error) {
-	if own.prepared {
-		own.once.Do(build)
+// programPath returns the file that the commands link to.
+func programPath() (string, error) {
+	if helper.isEnabled {
+		helper.once.Do(build)
 	}
-	if own.file != "" {
-		return own.file, nil
+	if helper.file != "" {
+		return helper.file, nil
 	}
 	return os.Executable()
 }

@@ -11,75 +11,75 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// Manager is a queue manager that is not there.
+// Manager is the state of a fake queue manager.
 type Manager struct {
-	Name       string
-	ID         string // QMID; empty: made from the name
-	Ended      bool
-	Status     string // what dspmq says; empty: Running, or Ended normally
-	LogType    string // empty: LINEAR
-	Management string // empty: Manual
-	Older      bool   // a level before 9.0.2: QMSTATUS has no ARCHLOG and no LOGTYPE, messages no severity
-	Mute       bool   // a level that tells neither CURRLOG nor a recovery point
-	Begun      string // LOGSTRDA(...) LOGSTRTI(...), which levels from 9.3.2 on tell; empty: not told
-	Bytes      int64  // of an extent; 0: 65536
+	Name                                    string
+	ID                                      string // QMID; derived from Name by default
+	Ended                                   bool
+	Status                                  string // for dspmq; Running or Ended normally by default
+	LogType                                 string // LINEAR by default
+	Management                              string // Manual by default
+	Older/*rename:Older:IsOldVersion*/ bool // before 9.0.2: no ARCHLOG, LOGTYPE or message severities
+	Mute/*rename:Mute:OmitsExtents*/ bool   // omit CURRLOG, RECLOG and MEDIALOG
+	Begun/*rename:Begun:LogStart*/ string   // optional LOGSTRDA(...) LOGSTRTI(...), reported since 9.3.2
+	Bytes                                   int64 // size of an extent; 65536 by default
 
-	// Numbers of extents. First is the oldest that is laid out.
+	// Extent numbers. First is the oldest that Create writes.
 	First, Current, Restart, Media int
 	Reuse                          []int // R files
 	Reported                       []int // by SET LOG ARCHIVED
 
-	// Objects holds what DISPLAY CONN, QSTATUS and QLOCAL print, by object: the
-	// lines below the header. Empty: one plain object.
+	// Objects overrides the lines that DISPLAY CONN, QSTATUS or QLOCAL prints below its
+	// header. By default each prints one object.
 	Objects map[string]string
-	// ImageCode is the exit code of rcdmqimg; with another than 0 no point
-	// moves.
+	// ImageCode is the exit code of rcdmqimg. Unless it is 0, the recovery points do not
+	// move.
 	ImageCode int
-	// Accepted and Refused are what SET LOG prints. The ids of a queue manager
-	// are not known; empty: an id that none has.
+	// Accepted and Refused override the responses to SET LOG. The real message IDs are
+	// unknown, so the defaults use AMQ0000.
 	Accepted, Refused string
 
-	Data, Log string // folders, filled in: of qm.ini, and the one that holds active
+	Data, Log string // set by Create: the directory of qm.ini, and the parent of "active"
 }
 
-// Behaviour is how a command behaves.
+// Behaviour is a fault that a command exhibits. The zero value is no fault.
 type Behaviour string
 
-// The behaviours. The zero value is as it should be.
+// The faults.
 const (
-	German   Behaviour = "german"   // answers in German
-	Half     Behaviour = "half"     // ends in the middle of the answer, with exit code 0
-	Garbage  Behaviour = "garbage"  // prints bytes that mean nothing
-	Another  Behaviour = "another"  // answers as another queue manager
-	Refusing Behaviour = "refusing" // exit code 10, AMQ8135
-	Failing  Behaviour = "failing"  // exit code 20, and no answer
-	Hanging  Behaviour = "hanging"  // does not end
-	Stubborn Behaviour = "stubborn" // does not end, not for SIGTERM either
-	Dripping Behaviour = "dripping" // prints a byte now and then, for ever
-	Flooding Behaviour = "flooding" // prints without end
-	Forking  Behaviour = "forking"  // answers, and leaves a child that holds its output open
-	Killed   Behaviour = "killed"   // dies of a signal in the middle of the answer
+	German                                           Behaviour   = "german" // responds in German
+	Half/*rename:Half:Truncated*/ Behaviour          = "half"    // prints half the response and exits normally
+	Garbage                                          Behaviour   = "garbage" // prints binary garbage
+	Another/*rename:Another:WrongManager*/ Behaviour = "another" // responds as another queue manager
+	Refusing                                         Behaviour   = "refusing" // exit code 10, AMQ8135
+	Failing                                          Behaviour   = "failing"  // exit code 20, AMQ8146
+	Hanging                                          Behaviour   = "hanging"  // never exits
+	IgnoringSignals                                  Behaviour   = "stubborn" // never exits, even on SIGTERM
+	Trickling                                        Behaviour   = "dripping" // prints single bytes forever
+	Flooding                                         Behaviour   = "flooding" // prints large blocks forever
+	Forking                                          Behaviour   = "forking"  // responds, but leaves a child that holds its output open
+	Killed                                           Behaviour   = "killed"   // is killed after half the response
 )
 
-// Host is the machine that the commands run on.
+// Host is a directory tree that imitates an MQ installation.
 type Host struct {
-	Root string // what is /var/mqm elsewhere
-	Bin  string // the commands
+	Root string // replaces /var/mqm
+	Bin  string // contains the commands
 }
 
-// state is what the commands share.
+// state is the content of the state file.
 type state struct {
-	Root     string
-	Managers map[string]*Manager
-	Behaves  map[string]Behaviour // by command
-	Calls    []string             // the command lines, in order
+	Root       string
+	Managers   map[string]*Manager
+	Behaviours map[string]Behaviour // by command
+	Calls      []string             // the command lines, in order
 }
 
-// New lays out a machine without queue managers in a folder, whose name may hold
-// blanks.
-func New(folder string) (*Host, error) {
-	h := &Host{Root: filepath.Join(folder, "var mqm"), Bin: filepath.Join(folder, "opt mqm", "bin")}
-	program, err := theProgram()
+// New creates a host without queue managers in root. Its paths contain spaces, to test
+// quoting.
+func New(root string) (*Host, error) {
+	h := &Host{Root: filepath.Join(root, "var mqm"), Bin: filepath.Join(root, "opt mqm", "bin")}
+	program, err := programPath()
 	if err != nil {
 		return nil, err
 	}
@@ -93,34 +93,34 @@ func New(folder string) (*Host, error) {
 			return nil, err
 		}
 	}
-	err = with(h.Bin, func(s *state) error {
-		s.Root, s.Managers, s.Behaves = h.Root, map[string]*Manager{}, map[string]Behaviour{}
-		return s.writeManagers()
+	err = updateState(h.Bin, func(s *state) error {
+		s.Root, s.Managers, s.Behaviours = h.Root, map[string]*Manager{}, map[string]Behaviour{}
+		return s.writeMQSIni()
 	})
 	return h, err
 }
 
-// Behave has a command behave in some way from now on.
-func (h *Host) Behave(command string, b Behaviour) error {
-	return with(h.Bin, func(s *state) error {
-		s.Behaves[command] = b
+// SetBehaviour sets the behaviour of later calls of a command.
+func (h *Host) Behave /*rename:Behave:SetBehaviour*/ (command string, b Behaviour) error {
+	return updateState(h.Bin, func(s *state) error {
+		s.Behaviours[command] = b
 		return nil
 	})
 }
 
-// Calls gives the command lines that were run, in order.
+// Calls returns the command lines that were run, in order.
 func (h *Host) Calls() ([]string, error) {
 	var calls []string
-	err := with(h.Bin, func(s *state) error {
+	err := updateState(h.Bin, func(s *state) error {
 		calls = slices.Clone(s.Calls)
 		return nil
 	})
 	return calls, err
 }
 
-// Change changes a queue manager's state; what lies on disk stays.
+// Change modifies a queue manager's state, but not its files.
 func (h *Host) Change(name string, change func(*Manager)) error {
-	return with(h.Bin, func(s *state) error {
+	return updateState(h.Bin, func(s *state) error {
 		m, err := s.manager(name)
 		if err == nil {
 			change(m)
@@ -129,7 +129,7 @@ func (h *Host) Change(name string, change func(*Manager)) error {
 	})
 }
 
-// Manager gives a queue manager as it is.
+// Manager returns a queue manager's current state.
 func (h *Host) Manager(name string) (Manager, error) {
 	var found Manager
 	err := h.Change(name, func(m *Manager) { found = *m })
@@ -143,8 +143,8 @@ func (s *state) manager(name string) (*Manager, error) {
 	return nil, fmt.Errorf("no queue manager %q", name)
 }
 
-// with reads the state, has it changed, and writes it, while nobody else does.
-func with(bin string, do func(*state) error) (err error) {
+// updateState reads, modifies and writes the state file under a lock.
+func updateState(bin string, do func(*state) error) (err error) {
 	lock := flock.New(filepath.Join(bin, "state.lock"))
 	if err := lock.Lock(); err != nil {
 		return err

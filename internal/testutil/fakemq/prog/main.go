@@ -1,4 +1,4 @@
-// Command prog is the stand-in commands as a program of their own.
+// Command prog is the executable behind the fake MQ commands.
 package main
 
 import (
@@ -11,6 +11,6 @@ import (
 
 func main() {
 	fakemq.Main()
-	fmt.Fprintln(os.Stderr, "this program stands in for a command of IBM MQ, under its name")
+	fmt.Fprintln(os.Stderr, "run this program through a link named after an IBM MQ command")
 	fastexit.With(2)
 }

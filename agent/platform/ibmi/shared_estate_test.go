@@ -17,10 +17,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Targets of one estate are changed by one run at once, over one open estate,
-// and readers see what the writers did. It is free when the last is closed.
-func TestTargetsShareTheEstate(t *testing.T) {
-	s := newStation(t, "ORDERS", "PAY")
+// The writers and readers of one run share an open estate, which is released when the
+// last of them is closed.
+func TestTargetsShareEstate(t *testing.T) {
+	s := newFixture(t, "ORDERS", "PAY")
 	orders, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{})
 	s.must(err)
 	reader, err := s.gate.Reader(t.Context(), s.target("ORDERS"))
@@ -28,7 +28,7 @@ func TestTargetsShareTheEstate(t *testing.T) {
 	pay, err := s.gate.Writer(t.Context(), s.target("PAY"), anyScope{})
 	s.must(err)
 	for name, w := range map[string]connect.Writer{"ORDERS": orders, "PAY": pay} {
-		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: rcv(name, 0), Unsaved: true}); state != plugins.Done {
+		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, 0), Unsaved: true}); state != plugins.Done {
 			t.Errorf("%s: %s, %v", name, state, err)
 		}
 		if got := s.receivers(name); got != "1O 2O 3A" {
@@ -42,7 +42,7 @@ func TestTargetsShareTheEstate(t *testing.T) {
 	}
 	s.must(reader.Close())
 	s.must(reader.Close())
-	s.on(func(e *sim.Estate) {
+	s.withEstate(func(e *sim.Estate) {
 		for _, m := range e.Status().Managers {
 			if m.State != "RUNNING" || m.Receivers != 3 {
 				t.Errorf("%+v", m)
@@ -51,19 +51,18 @@ func TestTargetsShareTheEstate(t *testing.T) {
 	})
 }
 
-// Questions are answered while commands are carried out, by any number.
-func TestAskWhileItIsChanged(t *testing.T) {
-	s := newStation(t, "ORDERS", "PAY")
-	var all sync.WaitGroup
+func TestConcurrentReadersAndWriters(t *testing.T) {
+	s := newFixture(t, "ORDERS", "PAY")
+	var wg sync.WaitGroup
 	for name, w := range map[string]connect.Writer{"ORDERS": s.writer("ORDERS"), "PAY": s.writer("PAY")} {
-		all.Go(func() {
+		wg.Go(func() {
 			for n := range 3 {
-				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: rcv(name, n), Unsaved: true}); state != plugins.Done {
+				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, n), Unsaved: true}); state != plugins.Done {
 					t.Errorf("%s: %s, %v", name, state, err)
 				}
 			}
 		})
-		all.Go(func() {
+		wg.Go(func() {
 			r, err := s.gate.Reader(t.Context(), s.target(name))
 			if err != nil {
 				t.Error(err)
@@ -82,43 +81,41 @@ func TestAskWhileItIsChanged(t *testing.T) {
 			}
 		})
 	}
-	all.Wait()
+	wg.Wait()
 }
 
-// Whoever has the estate open keeps a writer out, for the usual time and no
-// longer; a reader of the same run is named.
-func TestEstateInUse(t *testing.T) {
+// Any other open handle locks out a writer. The error mentions readers of the same run.
+func TestEstateLocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newStation(t, "ORDERS")
+		s := newFixture(t, "ORDERS")
 		other, err := sim.Open(t.Context(), s.dir)
 		s.must(err)
 		if _, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{}); !errors.Is(err, sim.ErrLocked) {
-			t.Errorf("while another has it: %v", err)
+			t.Errorf("with another writer: %v", err)
 		}
 		s.must(other.Close(t.Context()))
 		reader, err := s.gate.Reader(t.Context(), s.target("ORDERS"))
 		s.must(err)
 		if _, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{}); !errors.Is(err, sim.ErrLocked) || !strings.Contains(err.Error(), "readers of this run that are still open: 1") {
-			t.Errorf("while a reader has it: %v", err)
+			t.Errorf("with an open reader: %v", err)
 		}
 		s.must(reader.Close())
-		ended, cancel := context.WithCancel(t.Context())
+		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := s.gate.Writer(ended, s.target("ORDERS"), anyScope{}); !errors.Is(err, context.Canceled) {
-			t.Errorf("without time: %v", err)
+		if _, err := s.gate.Writer(canceled, s.target("ORDERS"), anyScope{}); !errors.Is(err, context.Canceled) {
+			t.Errorf("canceled context: %v", err)
 		}
 		w, err := s.gate.Writer(t.Context(), s.target("ORDERS"), anyScope{})
 		s.must(err)
 		if _, err := sim.Open(t.Context(), s.dir); !errors.Is(err, sim.ErrLocked) {
-			t.Errorf("another had it beside a writer: %v", err)
+			t.Errorf("opening the estate during a write: %v", err)
 		}
 		s.must(w.Close())
 	})
 }
 
-// One folder is one estate, however it is written.
-func TestOneEstateOfManyNames(t *testing.T) {
-	s := newStation(t, "ORDERS")
+func TestEquivalentPathsShareEstate(t *testing.T) {
+	s := newFixture(t, "ORDERS")
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(s.dir, link); err != nil {
 		t.Skip(err)

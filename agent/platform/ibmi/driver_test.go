@@ -11,11 +11,11 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-func TestStatements(t *testing.T) {
+func TestCommands(t *testing.T) {
 	id := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000004"}
 	stores := map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}, "disk": {Kind: "directory"},
 		"through": {Kind: "command", Library: "MQVAULT"}, "site": {Kind: "external", Library: "MQVAULT"}}
-	// the name is part of what a later release has to find again
+	// The save file name must not change: later releases look for leftovers under it.
 	saved := "CRTSAVF FILE(MQVAULT/MQHKNK6WOS) TEXT('mqhk: QMORDERS/AMQA000004 of ORDERS')\n" +
 		"SAVOBJ OBJ(AMQA000004) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/MQHKNK6WOS) STG(*KEEP) UPDHST(*NO)"
 	tests := []struct {
@@ -26,12 +26,12 @@ func TestStatements(t *testing.T) {
 	}{
 		{"saved", plugins.Action{Kind: plugins.KindDelete, Segment: id}, false, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*NONE)"},
 		{"never saved", plugins.Action{Kind: plugins.KindDelete, Segment: id}, true, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*IGNINQMSG)"},
-		{"save first", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "vault"}, false,
+		{"archive", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "vault"}, false,
 			saved},
-		{"save first, to a directory", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "disk"}, false, ""},
-		{"save first, to an archive through a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "through"}, false,
+		{"archive to a store without a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "disk"}, false, ""},
+		{"archive to a command store with a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "through"}, false,
 			saved},
-		{"save first, the site's", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "site"}, false, ""},
+		{"archive to an external store", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "site"}, false, ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -50,12 +50,11 @@ func TestStatements(t *testing.T) {
 	}
 	bad := plugins.Action{Kind: plugins.KindDelete, Segment: recovery.SegmentID{Library: "QM) DLTLIB(X", Name: "AMQA000004"}}
 	if _, err := (Driver{}).Commands(bad, false, connect.Store{}); err == nil {
-		t.Error("a name that is no name became a statement")
+		t.Error("an invalid library name was accepted")
 	}
 }
 
-// What a restore prints is what it sends.
-func TestRestoreStatements(t *testing.T) {
+func TestRestoreCommands(t *testing.T) {
 	id := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000004"}
 	commands, err := (Driver{}).RestoreCommands(id, connect.Store{Kind: "directory", Library: "MQVAULT"})
 	if err != nil {
@@ -64,7 +63,7 @@ func TestRestoreStatements(t *testing.T) {
 	want := []string{"CRTSAVF FILE(MQVAULT/MQHKNK6WOS) TEXT('mqhk: QMORDERS/AMQA000004 of ORDERS')",
 		"RSTOBJ OBJ(AMQA000004) SAVLIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/MQHKNK6WOS)", "DLTF FILE(MQVAULT/MQHKNK6WOS)"}
 	if len(commands) != len(want) {
-		t.Fatalf("%d statements", len(commands))
+		t.Fatalf("%d commands", len(commands))
 	}
 	for i, c := range commands {
 		if c.Text != want[i] || c.Language != mq.CL || c.QueueManager != "ORDERS" {

@@ -15,26 +15,26 @@ import (
 
 // The exit codes of runmqsc.
 const (
-	allDone    = 0
-	someFailed = 10
-	notRun     = 20
+	exitSuccess       = 0
+	exitCommandFailed = 10
+	exitNotRun        = 20
 )
 
 func runmqsc(c *call) int {
-	code := notRun
-	c.on(func(_ *state, m *Manager) int {
-		fmt.Fprintln(c.out, "5724-H72 (C) Copyright IBM Corp. 1994, 2024.")
+	code := exitNotRun
+	c.withManager(func(_ *state, m *Manager) int {
+		fmt.Fprintln(c.stdout, "5724-H72 (C) Copyright IBM Corp. 1994, 2024.")
 		if m.Ended {
-			fmt.Fprintln(c.out, m.message("AMQ8146E", "IBM MQ queue manager not available."))
+			fmt.Fprintln(c.stdout, m.message("AMQ8146E", "IBM MQ queue manager not available."))
 			return 0
 		}
-		code = m.session(c.in, c.out)
+		code = m.runScript(c.stdin, c.stdout)
 		return 0
 	})
 	return code
 }
 
-// message prints an id as the level does.
+// message formats a message. Old versions omit the severity.
 func (m *Manager) message(id, text string) string {
 	if m.Older {
 		id = id[:len("AMQ0000")]
@@ -42,8 +42,8 @@ func (m *Manager) message(id, text string) string {
 	return id + ": " + text
 }
 
-// session carries out the commands of a standard input.
-func (m *Manager) session(in io.Reader, out io.Writer) int {
+// runScript runs the MQSC commands read from in, and returns the exit code.
+func (m *Manager) runScript(in io.Reader, out io.Writer) int {
 	fmt.Fprintf(out, "Starting MQSC for queue manager %s.\n\n\n", m.Name)
 	read, failed := 0, 0
 	for lines := bufio.NewScanner(in); lines.Scan(); {
@@ -54,7 +54,7 @@ func (m *Manager) session(in io.Reader, out io.Writer) int {
 			read--
 			break
 		}
-		if !m.command(text, out) {
+		if !m.runCommand(text, out) {
 			failed++
 		}
 	}
@@ -65,14 +65,14 @@ func (m *Manager) session(in io.Reader, out io.Writer) int {
 	fmt.Fprintf(out, "%s MQSC %s read.\nNo commands have a syntax error.\n", count, noun)
 	if failed > 0 {
 		fmt.Fprintln(out, "One valid MQSC command could not be processed.")
-		return someFailed
+		return exitCommandFailed
 	}
 	fmt.Fprintln(out, "All valid MQSC commands were processed.")
-	return allDone
+	return exitSuccess
 }
 
-// command carries out one command, and tells whether it could.
-func (m *Manager) command(text string, out io.Writer) bool {
+// runCommand runs one MQSC command and reports whether it succeeded.
+func (m *Manager) runCommand(text string, out io.Writer) bool {
 	command, err := mqsc.ParseCommand(text)
 	if err != nil {
 		fmt.Fprintln(out, m.message("AMQ8405I", "Syntax error detected at or near end of command segment below:-"))
@@ -80,18 +80,18 @@ func (m *Manager) command(text string, out io.Writer) bool {
 	}
 	switch verb := command.Verb[:min(3, len(command.Verb))] + " " + command.Object(); verb {
 	case "DIS QMSTATUS":
-		return m.status(out)
+		return m.displayStatus(out)
 	case "DIS QMGR":
-		m.print(out, "AMQ8408I", "Display Queue Manager details.", "QMNAME("+m.Name+")", "QMID("+m.ID+")")
+		m.printObject(out, "AMQ8408I", "Display Queue Manager details.", "QMNAME("+m.Name+")", "QMID("+m.ID+")")
 		return true
 	case "DIS CONN":
-		return m.objects(out, "CONN", "AMQ8276I", "Display Connection details.", "CONN(414D5143)", "EXTCONN(414D5143514D31)", "TYPE(CONN)", "APPLTAG(amqzmuc0)", "UOWLOG( )", "UOWSTATE(NONE)")
+		return m.displayObjects(out, "CONN", "AMQ8276I", "Display Connection details.", "CONN(414D5143)", "EXTCONN(414D5143514D31)", "TYPE(CONN)", "APPLTAG(amqzmuc0)", "UOWLOG( )", "UOWSTATE(NONE)")
 	case "DIS QSTATUS":
-		return m.objects(out, "QSTATUS", "AMQ8450I", "Display queue status details.", "QUEUE(A)", "TYPE(QUEUE)", "CURDEPTH(0)", "MEDIALOG("+mq.ExtentName(m.Media)+")")
+		return m.displayObjects(out, "QSTATUS", "AMQ8450I", "Display queue status details.", "QUEUE(A)", "TYPE(QUEUE)", "CURDEPTH(0)", "MEDIALOG("+mq.ExtentName(m.Media)+")")
 	case "DIS QLOCAL":
-		return m.objects(out, "QLOCAL", "AMQ8409I", "Display Queue details.", "QUEUE(A)", "TYPE(QLOCAL)", "IMGRCOVQ(QMGR)", "MAXMSGL(4194304)", "USAGE(NORMAL)")
+		return m.displayObjects(out, "QLOCAL", "AMQ8409I", "Display Queue details.", "QUEUE(A)", "TYPE(QLOCAL)", "IMGRCOVQ(QMGR)", "MAXMSGL(4194304)", "USAGE(NORMAL)")
 	case "SET LOG":
-		return m.archived(command, out)
+		return m.setLogArchived(command, out)
 	case "ALT QMGR", "RES QMGR":
 		fmt.Fprintln(out, m.message("AMQ8005I", "IBM MQ queue manager changed."))
 		return true
@@ -101,19 +101,20 @@ func (m *Manager) command(text string, out io.Writer) bool {
 	}
 }
 
-// objects prints what a test gave for an object, else the one of the stand-in.
-func (m *Manager) objects(out io.Writer, object, id, title string, attributes ...string) bool {
-	if given, ok := m.Objects[object]; ok {
-		fmt.Fprintf(out, "%s\n%s\n", m.message(id, title), strings.TrimRight(given, "\n"))
+// displayObjects prints the test's output for an object type, or else the default
+// attributes.
+func (m *Manager) displayObjects(out io.Writer, object, id, title string, attributes ...string) bool {
+	if custom, ok := m.Objects[object]; ok {
+		fmt.Fprintf(out, "%s\n%s\n", m.message(id, title), strings.TrimRight(custom, "\n"))
 		return true
 	}
-	m.print(out, id, title, attributes...)
+	m.printObject(out, id, title, attributes...)
 	return true
 }
 
-// print prints an object as runmqsc does: two columns, the second at column 44
-// where the first fits.
-func (m *Manager) print(out io.Writer, id, title string, attributes ...string) {
+// printObject prints attributes as runmqsc does: in two columns where they fit, the
+// second starting at column 44.
+func (m *Manager) printObject(out io.Writer, id, title string, attributes ...string) {
 	fmt.Fprintln(out, m.message(id, title))
 	for i := 0; i < len(attributes); i++ {
 		if i+1 < len(attributes) && len(attributes[i]) < 40 && len(attributes[i+1]) < 40 {
@@ -125,39 +126,37 @@ func (m *Manager) print(out io.Writer, id, title string, attributes ...string) {
 	}
 }
 
-func (m *Manager) status(out io.Writer) bool {
-	linear := m.LogType != "CIRCULAR"
+func (m *Manager) displayStatus(out io.Writer) bool {
+	isLinear := m.LogType != "CIRCULAR"
 	attributes := []string{
 		"QMNAME(" + m.Name + ")", "TYPE(QMGR)", "STATUS(RUNNING)", "CONNS(24)", "CMDSERV(RUNNING)", "CHINIT(RUNNING)",
 		"STANDBY(NOPERMIT)", "INSTNAME(Installation1)", "STARTDA(2026-05-27)", "STARTTI(06.00.00)",
 		"LOGPATH(" + m.Active() + string(filepath.Separator) + ")",
 	}
 	if !m.Mute {
-		attributes = append(attributes, "CURRLOG("+extentOr(m.Current, linear)+")", "RECLOG("+extentOr(m.Restart, linear)+")", "MEDIALOG("+extentOr(m.Media, linear)+")")
+		attributes = append(attributes, "CURRLOG("+extentOrBlank(m.Current, isLinear)+")", "RECLOG("+extentOrBlank(m.Restart, isLinear)+")", "MEDIALOG("+extentOrBlank(m.Media, isLinear)+")")
 	}
 	attributes = append(attributes, strings.Fields(m.Begun)...)
 	if !m.Older {
-		waiting, err := m.waiting()
+		waiting, err := m.archLog()
 		if err != nil {
 			fmt.Fprintln(out, err)
 			return false
 		}
 		attributes = append(attributes, "LOGTYPE("+m.LogType+")", "ARCHLOG("+cmp.Or(waiting, " ")+")", "LOGINUSE(12)", "LOGUTIL(8)", "LOGPRIM(3)", "LOGSEC(2)")
 	}
-	m.print(out, "AMQ8705I", "Display Queue Manager Status Details.", attributes...)
+	m.printObject(out, "AMQ8705I", "Display Queue Manager Status Details.", attributes...)
 	return true
 }
 
-// archived carries out SET LOG ARCHIVED by the rules of case 36: an S file that
-// is complete, in any order; what was reported before is accepted without
-// change.
-func (m *Manager) archived(command mqsc.Command, out io.Writer) bool {
+// setLogArchived accepts any complete S file, in any order and more than once.
+func (m *Manager) setLogArchived(command mqsc.Command, out io.Writer) bool {
 	values, _ := command.Get("ARCHIVED")
 	name := strings.Join(values, ",")
 	kind, number, err := mq.ParseExtent(name)
-	names, failed := m.Extents()
+	names, listErr := m.Extents()
 	switch {
-	case m.Management != "Archive" || failed != nil:
+	case m.Management != "Archive" || listErr != nil:
 		err = fmt.Errorf("the log management is %s", m.Management)
 	case err == nil && kind != mq.LogExtent:
 		err = fmt.Errorf("%s is for reuse", name)
@@ -167,16 +166,16 @@ func (m *Manager) archived(command mqsc.Command, out io.Writer) bool {
 		err = fmt.Errorf("%s is being written", name)
 	}
 	if err != nil {
-		fmt.Fprintln(out, cmp.Or(m.Refused, m.message("AMQ0000E", "(stand-in) refused: "+err.Error())))
+		fmt.Fprintln(out, cmp.Or(m.Refused, m.message("AMQ0000E", "(fake) refused: "+err.Error())))
 		return false
 	}
 	if !slices.Contains(m.Reported, number) {
 		m.Reported = append(m.Reported, number)
 	}
-	if err := m.keepHouse(); err != nil {
+	if err := m.reuseExtents(); err != nil {
 		fmt.Fprintln(out, err)
 		return false
 	}
-	fmt.Fprintln(out, cmp.Or(m.Accepted, m.message("AMQ0000I", "(stand-in) accepted.")))
+	fmt.Fprintln(out, cmp.Or(m.Accepted, m.message("AMQ0000I", "(fake) accepted.")))
 	return true
 }

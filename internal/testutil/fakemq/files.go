@@ -12,14 +12,14 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Create lays a queue manager out: its stanza in mqs.ini, qm.ini, the log
-// control file, and the extents from First to Current.
+// Create adds a queue manager: its stanza in mqs.ini, qm.ini, the log control file and
+// the extents from First to Current.
 func (h *Host) Create(m Manager) (Manager, error) {
-	folder := mqini.MangledName(m.Name)
+	dirName := mqini.MangledName(m.Name)
 	m.ID = cmp.Or(m.ID, m.Name+"_2026-05-01_08.00.00")
 	m.LogType, m.Management = cmp.Or(m.LogType, "LINEAR"), cmp.Or(m.Management, "Manual")
 	m.Bytes = cmp.Or(m.Bytes, 65536)
-	m.Data, m.Log = filepath.Join(h.Root, "qmgrs", folder), filepath.Join(h.Root, "log", folder)
+	m.Data, m.Log = filepath.Join(h.Root, "qmgrs", dirName), filepath.Join(h.Root, "log", dirName)
 	for _, dir := range []string{filepath.Join(m.Data, "errors"), m.Active()} {
 		if err := os.MkdirAll(dir, 0o770); err != nil {
 			return m, err
@@ -33,7 +33,7 @@ func (h *Host) Create(m Manager) (Manager, error) {
 		return m, err
 	}
 	for number := m.First; ; number++ {
-		if err := m.extent(mq.ExtentName(number)); err != nil {
+		if err := m.writeExtent(mq.ExtentName(number)); err != nil {
 			return m, err
 		}
 		if mq.ExtentDistance(number, m.Current) <= 0 {
@@ -41,24 +41,24 @@ func (h *Host) Create(m Manager) (Manager, error) {
 		}
 	}
 	for _, number := range m.Reuse {
-		if err := m.extent(reuseName(number)); err != nil {
+		if err := m.writeExtent(reuseName(number)); err != nil {
 			return m, err
 		}
 	}
-	return m, with(h.Bin, func(s *state) error {
+	return m, updateState(h.Bin, func(s *state) error {
 		s.Managers[m.Name] = &m
-		return s.writeManagers()
+		return s.writeMQSIni()
 	})
 }
 
-// Active gives the folder of the extents.
-func (m Manager) Active() string { return filepath.Join(m.Log, "active") }
+// ActiveDir returns the directory of the extents.
+func (m Manager) Active /*rename:Active:ActiveDir*/ () string { return filepath.Join(m.Log, "active") }
 
 func reuseName(number int) string { return "R" + mq.ExtentName(number)[1:] }
 
-// extent makes one file: its name in front, so that no two are alike, and holes
-// behind.
-func (m Manager) extent(name string) error {
+// writeExtent creates a sparse file. It begins with its own name, so that no two extents
+// are equal.
+func (m Manager) writeExtent(name string) error {
 	file := filepath.Join(m.Active(), name)
 	if err := os.WriteFile(file, []byte(m.Name+" "+name+"\n"), 0o660); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (m Manager) extent(name string) error {
 	return os.Truncate(file, m.Bytes)
 }
 
-// Extents gives the names in the folder of the extents, in their order.
+// Extents returns the sorted names in the directory of the extents.
 func (m Manager) Extents() ([]string, error) {
 	entries, err := os.ReadDir(m.Active())
 	var names []string
@@ -76,28 +76,28 @@ func (m Manager) Extents() ([]string, error) {
 	return names, err
 }
 
-// Advance has a queue manager write on: so many new extents, the restart point
-// at the last of them.
+// Advance adds extents to the log and moves the restart point to the last one.
 func (h *Host) Advance(name string, extents int) error {
-	return with(h.Bin, func(s *state) error {
+	return updateState(h.Bin, func(s *state) error {
 		m, err := s.manager(name)
 		if err != nil {
 			return err
 		}
 		for range extents {
 			m.Current++
-			if err := m.extent(mq.ExtentName(m.Current)); err != nil {
+			if err := m.writeExtent(mq.ExtentName(m.Current)); err != nil {
 				return err
 			}
 		}
 		m.Restart = m.Current
-		return m.keepHouse()
+		return m.reuseExtents()
 	})
 }
 
-// keepHouse removes what a queue manager removes itself: what neither restart
-// nor media recovery needs, under Archive only once it was reported.
-func (m *Manager) keepHouse() error {
+// reuseExtents renames the extents that neither restart nor media recovery needs to R
+// files, if the queue manager manages its log. With LogManagement=Archive they must first
+// be marked as archived.
+func (m *Manager) reuseExtents() error {
 	if m.Management == "Manual" && m.LogType == "LINEAR" || m.LogType == "CIRCULAR" {
 		return nil
 	}
@@ -120,18 +120,17 @@ func (m *Manager) keepHouse() error {
 	return nil
 }
 
-// waits tells whether the queue manager waits for word that an extent is
-// archived.
-func (m Manager) waits(name string) bool {
+// awaitsArchive reports whether an extent has yet to be marked as archived.
+func (m Manager) awaitsArchive(name string) bool {
 	kind, number, err := mq.ParseExtent(name)
 	return err == nil && kind == mq.LogExtent && m.Management == "Archive" &&
 		mq.ExtentDistance(number, m.Current) > 0 && !slices.Contains(m.Reported, number)
 }
 
-// waiting gives the oldest extent that waits, empty when none does.
-func (m Manager) waiting() (string, error) {
+// archLog returns the oldest extent that awaits archiving, or "".
+func (m Manager) archLog() (string, error) {
 	names, err := m.Extents()
-	names = slices.DeleteFunc(names, func(name string) bool { return !m.waits(name) })
+	names = slices.DeleteFunc(names, func(name string) bool { return !m.awaitsArchive(name) })
 	if err != nil || len(names) == 0 {
 		return "", err
 	}
@@ -142,8 +141,7 @@ func (m Manager) waiting() (string, error) {
 	}), nil
 }
 
-// writeManagers writes mqs.ini.
-func (s *state) writeManagers() error {
+func (s *state) writeMQSIni() error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "AllQueueManagers:\n   DefaultPrefix=%s\n\n", s.Root)
 	for _, m := range s.Managers {

@@ -7,18 +7,17 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strconv"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// native looks at the files of this machine.
+// FS implements [connect.FileSystem] for the files of this machine.
 type FS struct{}
 
-// waiting has something done that can't be told to stop: a file system that does
-// not answer holds it, and not who asked.
-func waiting(ctx context.Context, do func() ([]byte, error)) ([]byte, error) {
+// runCancelable runs do, which cannot be interrupted, in a goroutine, so that a hung file
+// system does not block the caller beyond ctx.
+func runCancelable(ctx context.Context, do func() ([]byte, error)) ([]byte, error) {
 	type result struct {
 		body []byte
 		err  error
@@ -36,14 +35,15 @@ func waiting(ctx context.Context, do func() ([]byte, error)) ([]byte, error) {
 	}
 }
 
+// ReadFile implements [connect.FileSystem].
 func (FS) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	return waiting(ctx, func() ([]byte, error) { return readRegular(path) })
+	return runCancelable(ctx, func() ([]byte, error) { return readRegular(path) })
 }
 
-// readRegular reads a file through one handle, so that an error log that is
-// renamed meanwhile is still read to its end.
+// readRegular reads a file through one handle, so that an error log that is rotated
+// meanwhile is still read to its end.
 func readRegular(path string) (_ []byte, err error) {
-	f, err := os.OpenFile(path, os.O_RDONLY|withoutWaiting, 0)
+	f, err := os.OpenFile(path, os.O_RDONLY|openNonblock, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func readRegular(path string) (_ []byte, err error) {
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular():
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	case info.Size() > connect.MaxOutput:
 		return nil, fmt.Errorf("%s has %d bytes, more than %d MiB", path, info.Size(), connect.MaxOutput>>20)
 	}
@@ -64,23 +64,24 @@ func readRegular(path string) (_ []byte, err error) {
 	return body, err
 }
 
+// List implements [connect.FileSystem].
 func (FS) List(ctx context.Context, path string) ([]byte, error) {
-	return waiting(ctx, func() ([]byte, error) { return listFolder(ctx, path) })
+	return runCancelable(ctx, func() ([]byte, error) { return listDir(ctx, path) })
 }
 
-// listFolder shows a folder through one handle. What vanishes while it is listed
-// is left out; a link is shown as a link.
-func listFolder(ctx context.Context, path string) (_ []byte, err error) {
+// listDir lists a directory through one handle. It skips entries that disappear meanwhile
+// and does not follow symbolic links.
+func listDir(ctx context.Context, path string) (_ []byte, err error) {
 	root, err := os.OpenRoot(path)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, root.Close()) }()
-	names, err := namesIn(root)
+	names, err := readDirNames(root)
 	if err != nil {
 		return nil, err
 	}
-	owners := owners{}
+	owners := ownerCache{}
 	out := make([]byte, 0, 64*len(names))
 	for _, name := range names {
 		if err := ctx.Err(); err != nil {
@@ -93,14 +94,14 @@ func listFolder(ctx context.Context, path string) (_ []byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		e := connect.DirEntry{Name: name, Size: info.Size(), Modified: info.ModTime(), Mode: modeText(info.Mode())}
-		e.Owner = owners.of(info)
+		e := connect.DirEntry{Name: name, Size: info.Size(), Modified: info.ModTime(), Mode: formatMode(info.Mode())}
+		e.Owner = owners.lookup(info)
 		out = e.AppendLine(out)
 	}
 	return out, nil
 }
 
-func namesIn(root *os.Root) (_ []string, err error) {
+func readDirNames(root *os.Root) (_ []string, err error) {
 	dir, err := root.Open(".")
 	if err != nil {
 		return nil, err
@@ -109,8 +110,9 @@ func namesIn(root *os.Root) (_ []string, err error) {
 	return dir.Readdirnames(-1)
 }
 
+// Space implements [connect.FileSystem].
 func (FS) Space(ctx context.Context, path string) ([]byte, error) {
-	return waiting(ctx, func() ([]byte, error) {
+	return runCancelable(ctx, func() ([]byte, error) {
 		size, free, err := fsys.DiskSpace(path)
 		if err != nil {
 			return nil, &fs.PathError{Op: "statfs", Path: path, Err: err}
@@ -119,8 +121,8 @@ func (FS) Space(ctx context.Context, path string) ([]byte, error) {
 	})
 }
 
-// modeText shows a mode as ls does: drwxrws---.
-func modeText(mode fs.FileMode) string {
+// formatMode formats a mode as ls does, for example drwxrws---.
+func formatMode(mode fs.FileMode) string {
 	text := []byte("-rwxrwxrwx")
 	for bit := range 9 {
 		if mode&(1<<(8-bit)) == 0 {
@@ -141,24 +143,21 @@ func modeText(mode fs.FileMode) string {
 	case mode&fs.ModeDevice != 0:
 		text[0] = 'b'
 	}
-	special := func(bit fs.FileMode, at int, with, without byte) {
+	setSpecial := func(bit fs.FileMode, index int, ifExecutable, otherwise byte) {
 		if mode&bit == 0 {
 			return
 		}
-		if text[at] == 'x' {
-			text[at] = with
+		if text[index] == 'x' {
+			text[index] = ifExecutable
 		} else {
-			text[at] = without
+			text[index] = otherwise
 		}
 	}
-	special(fs.ModeSetuid, 3, 's', 'S')
-	special(fs.ModeSetgid, 6, 's', 'S')
-	special(fs.ModeSticky, 9, 't', 'T')
+	setSpecial(fs.ModeSetuid, 3, 's', 'S')
+	setSpecial(fs.ModeSetgid, 6, 's', 'S')
+	setSpecial(fs.ModeSticky, 9, 't', 'T')
 	return string(text)
 }
-
-// number gives a user or group without a name.
-func number(id uint32) string { return strconv.FormatUint(uint64(id), 10) }
 
 func fingerprintOf(info fs.FileInfo) string {
 	return connect.FileFingerprint(info.Size(), info.ModTime())

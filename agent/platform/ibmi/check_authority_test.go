@@ -1,0 +1,299 @@
+package ibmi
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	simconn "github.com/mqhk/mqhk/agent/connect/sim"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/ibmi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// userFixture adds the unprivileged profile MQHK to a fixture.
+type userFixture struct {
+	*fixture
+	userGate connect.Gate // connects as MQHK
+}
+
+func newUserFixture(t *testing.T) *userFixture {
+	t.Helper()
+	f := &userFixture{fixture: newFixture(t, "ORDERS")}
+	f.userGate = connect.New(connect.Apply, map[string]connect.Dialer{"ORDERS": connect.As(Dial(simconn.NewEstates().Transport(f.dir, "ORDERS")), "MQHK")})
+	f.runAsAdmin("CRTUSRPRF USRPRF(MQHK)", "GRTOBJAUT OBJ(MQVAULT) OBJTYPE(*LIB) USER(*PUBLIC) AUT(*EXCLUDE)")
+	return f
+}
+
+// runAsAdmin runs commands with all authorities.
+func (f *userFixture) runAsAdmin(commands ...string) {
+	f.t.Helper()
+	f.withEstate(func(e *sim.Estate) {
+		for _, text := range commands {
+			f.runCL(e, "ORDERS", text)
+		}
+	})
+}
+
+// check runs the preflight checks as MQHK.
+func (f *userFixture) check(needs platform.Needs) []platform.Checked {
+	f.t.Helper()
+	reader, err := f.userGate.Reader(f.t.Context(), f.target("ORDERS"))
+	f.must(err)
+	defer func() { f.must(reader.Close()) }()
+	results, err := platform.Check(f.t.Context(), Driver{}, f.target("ORDERS"), reader, needs)
+	f.must(err)
+	return results
+}
+
+// grants returns the distinct grant commands of results, sorted.
+func grants(results []platform.Checked) []string {
+	set := map[string]bool{}
+	for _, result := range results {
+		for _, text := range result.Grant {
+			set[text] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(set))
+}
+
+func notPassed(results []platform.Checked) []platform.Checked {
+	return slices.DeleteFunc(slices.Clone(results), func(result platform.Checked) bool { return result.Verdict == platform.Yes })
+}
+
+// grantAll runs the suggested grants until all checks pass.
+func (f *userFixture) grantAll(needs platform.Needs) {
+	f.t.Helper()
+	for range 4 {
+		results := f.check(needs)
+		commands := grants(results)
+		if len(commands) == 0 {
+			if left := notPassed(results); len(left) > 0 {
+				f.t.Fatalf("checks fail but suggest no grant: %+v", left)
+			}
+			return
+		}
+		f.runAsAdmin(commands...)
+	}
+	f.t.Fatal("checks still suggest grants after four rounds")
+}
+
+// revoke leaves MQHK with the given authorities on o, except one.
+func (f *userFixture) revoke(o object, authorities []string, authority string) {
+	f.t.Helper()
+	if o.kind == "*CMD" && o.library == "QMQM" {
+		f.runAsAdmin("CHGUSRPRF USRPRF(MQHK) GRPPRF(*NONE)")
+		return
+	}
+	text, err := grantCommand(o, "MQHK", []string{"*EXCLUDE"})
+	if err == nil {
+		f.runAsAdmin(strings.Replace(text, "AUT()", "AUT(*EXCLUDE)", 1)) // grantCommand does not know *EXCLUDE
+		remaining := slices.DeleteFunc(expandUse(authorities), func(w string) bool { return w == authority })
+		if len(remaining) > 0 {
+			text, err = grantCommand(o, "MQHK", remaining)
+			f.runAsAdmin(text)
+		}
+	}
+	f.must(err)
+}
+
+func expandUse(authorities []string) []string {
+	var expanded []string
+	for _, authority := range authorities {
+		if authority == "*USE" {
+			expanded = append(expanded, useAuthorities...)
+			continue
+		}
+		expanded = append(expanded, authority)
+	}
+	return expanded
+}
+
+// needsFor selects a plan and one use, with the vault store.
+func needsFor(u platform.Use) platform.Needs {
+	return platform.Needs{Uses: []platform.Use{platform.ForPlan, u}, Stores: []connect.Store{vault}}
+}
+
+func (f *userFixture) layout() (s layout) {
+	f.t.Helper()
+	f.withEstate(func(e *sim.Estate) {
+		facts, err := ibmi.ReadJournal(f.t.Context(), e, f.target("ORDERS"))
+		f.must(err)
+		s = newLayout(f.target("ORDERS"), facts)
+	})
+	return s
+}
+
+// Each authority is necessary: without it the operation fails and the check suggests
+// exactly the grant that restores it. After that grant, both succeed.
+func TestEachAuthority(t *testing.T) {
+	for _, u := range platform.SegmentUses() {
+		t.Run(string(u), func(t *testing.T) {
+			t.Parallel()
+			f := newUserFixture(t)
+			needs := needsFor(u)
+			f.grantAll(needs)
+			f.must(f.perform(u))
+			f.grantAll(needs) // a restored receiver has no private authorities
+			for _, a := range f.layout().objectChecks(needs.Stores, profile{name: "MQHK"}) {
+				authorities, _ := a.authoritiesFor(needs)
+				toRevoke := expandUse(a.required[u])
+				if testing.Short() {
+					toRevoke = toRevoke[:min(1, len(toRevoke))]
+				}
+				for _, authority := range toRevoke {
+					f.testWithout(u, a, authorities, authority)
+				}
+			}
+		})
+	}
+}
+
+// testWithout tests one authority of one object.
+func (f *userFixture) testWithout(u platform.Use, a objectCheck, authorities []string, authority string) {
+	f.t.Helper()
+	needs := needsFor(u)
+	name := fmt.Sprintf("%s: %s without %s", u, a.object, authority)
+	f.revoke(a.object, authorities, authority)
+	want := a.grant
+	if want == "" || a.object.kind == "*LIB" {
+		var err error
+		want, err = grantCommand(a.object, "MQHK", authorities)
+		f.must(err)
+	}
+	before := f.check(needs)
+	if got := grants(before); !slices.Equal(got, []string{want}) {
+		f.t.Errorf("%s: grants %q, want %q\n%+v", name, got, want, notPassed(before))
+	}
+	if err := f.perform(u); err == nil {
+		f.t.Errorf("%s: the operation succeeded without the authority", name)
+	}
+	f.runAsAdmin(want)
+	if left := notPassed(f.check(needs)); len(left) > 0 {
+		f.t.Errorf("%s: checks fail after the grant: %+v", name, left)
+	}
+	if err := f.perform(u); err != nil {
+		f.t.Errorf("%s: the operation fails after the grant: %v", name, err)
+	}
+	f.grantAll(needs)
+}
+
+// perform runs the operation u as MQHK.
+func (f *userFixture) perform(u platform.Use) error {
+	f.t.Helper()
+	switch u {
+	case platform.ForPlan:
+		return f.plan()
+	case platform.ForDelete:
+		f.runAsAdmin("CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+		oldest := f.layout().receivers[0]
+		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
+			_, _, err := w.Remove(ctx, connect.Removal{Segment: oldest, Unsaved: true})
+			return err
+		})
+	case platform.ForImages:
+		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
+			return errors.Join(f.do(ctx, w, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"),
+				f.do(ctx, w, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"))
+		})
+	case platform.ForSave:
+		oldest := f.layout().receivers[0]
+		defer f.discard(oldest)
+		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
+			content, err := w.Save(ctx, oldest, vault)
+			if err != nil {
+				return err
+			}
+			return content.Close()
+		})
+	default:
+		return f.restore()
+	}
+}
+
+// plan compares MQHK's observation with an administrator's. It also reads the message
+// queues, since an empty queue would hide a missing authority.
+func (f *userFixture) plan() error {
+	codes := func(gate connect.Gate) string {
+		reader, err := gate.Reader(f.t.Context(), f.target("ORDERS"))
+		f.must(err)
+		defer func() { f.must(reader.Close()) }()
+		facts, err := ibmi.ReadJournal(f.t.Context(), reader, f.target("ORDERS"))
+		f.must(err)
+		text := fmt.Sprint(len(facts.Receivers), facts.Journal.Name)
+		for _, finding := range facts.Inventory.Open {
+			text += " " + string(finding.Code)
+		}
+		return text
+	}
+	if got, want := codes(f.userGate), codes(f.gate); got != want {
+		return fmt.Errorf("MQHK observes %s, want %s", got, want)
+	}
+	reader, err := f.userGate.Reader(f.t.Context(), f.target("ORDERS"))
+	f.must(err)
+	for _, q := range []string{"QMORDERS/QMQMMSG", "QSYS/QSYSOPR"} {
+		_, queryErr := reader.Ask(f.t.Context(), mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DSPMSG MSGQ(" + q + ") OUTPUT(*PRINT)"})
+		err = errors.Join(err, queryErr)
+	}
+	return errors.Join(err, reader.Close())
+}
+
+// restore saves and deletes the oldest receiver as an administrator, then restores it as
+// MQHK.
+func (f *userFixture) restore() error {
+	oldest := f.layout().receivers[0]
+	defer f.discard(oldest)
+	var content []byte
+	w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
+	f.must(err)
+	saved, err := w.Save(f.t.Context(), oldest, vault)
+	f.must(err)
+	content, err = io.ReadAll(saved)
+	f.must(errors.Join(err, saved.Close()))
+	_, _, err = w.Remove(f.t.Context(), connect.Removal{Segment: oldest, Unsaved: true})
+	f.must(errors.Join(err, w.Close()))
+	restoreErr := f.withWriter(func(ctx context.Context, w connect.Writer) error {
+		_, err := w.Restore(ctx, recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content))
+		return err
+	})
+	if restoreErr != nil { // the next round needs the receiver
+		w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
+		f.must(err)
+		f.must(w.Discard(f.t.Context(), oldest, vault))
+		if _, err := w.Restore(f.t.Context(), recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content)); !errors.Is(err, connect.ErrExists) {
+			f.must(err)
+		}
+		f.must(w.Close())
+	}
+	f.runAsAdmin("GRTOBJAUT OBJ(QMORDERS/AMQA*) OBJTYPE(*JRNRCV) USER(MQHK) AUT(*OBJOPR *READ)")
+	return restoreErr
+}
+
+// discard deletes a save file that MQHK was unable to delete.
+func (f *userFixture) discard(id recovery.SegmentID) {
+	w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
+	f.must(err)
+	f.must(errors.Join(w.Discard(f.t.Context(), id, vault), w.Close()))
+}
+
+func (f *userFixture) withWriter(do func(context.Context, connect.Writer) error) error {
+	f.t.Helper()
+	w, err := f.userGate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
+	f.must(err)
+	return errors.Join(do(f.t.Context(), w), w.Close())
+}
+
+func (f *userFixture) do(ctx context.Context, w connect.Writer, text string) error {
+	_, _, err := w.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: text})
+	return err
+}

@@ -1,0 +1,181 @@
+package multi
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/agent/platform"
+)
+
+const (
+	rootID        = "uid=0(root) gid=0(root)"
+	mqhkID        = "uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm
+	directoryLine = "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---"
+	directoryList = ">>> LOGDIR PAY.1: /var/mqm/log/PAY!1/active\n"
+	parentList    = ">>> LOGDIR PAY.1: /var/mqm/log/PAY!1\n"
+)
+
+// A missing directory fails the checks even for root.
+func TestCheckMissingLogDir(t *testing.T) {
+	absent := func(list string) []string {
+		start := strings.Index(healthyHost, list)
+		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1
+		failed := strings.Replace(list, ">>> ", ">>> ERROR ", 1)
+		return []string{healthyHost[start:end], failed + "open: no such file or directory\n"}
+	}
+	extents := []string{"S0000129.LOG 16785408 2026-05-28T01:00:00Z mqm:mqm -rw-rw----\nS0000130.LOG 16785408 2026-05-28T02:00:00Z mqm:mqm -rw-rw----\n", ""}
+	const del, read, write, owner = "delete in /var/mqm/log/PAY!1/active: ", "read the extents: ", "write into /var/mqm/log/PAY!1/active: ", "restored extents' owner: "
+	for name, test := range map[string]struct {
+		id      string
+		changes []string
+		missing []string
+	}{
+		"no directory and no parent": {rootID, append(absent(directoryList), absent(parentList)...), []string{del + "no", read + "no", write + "no", owner + "no"}},
+		"no directory":               {rootID, append(absent(directoryList), directoryLine+"\n", ""), []string{del + "no", read + "no", write + "no", owner + "no"}},
+		"regular file":               {rootID, []string{directoryLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm -rw-rw----"}, []string{del + "no", write + "no"}},
+		"symlink, as root":           {rootID, []string{directoryLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, nil},
+		"symlink":                    {mqhkID, []string{directoryLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, []string{del + "unknown", write + "unknown", owner + "no"}},
+		"no extent":                  {rootID, extents, []string{read + "unknown", owner + "no"}},
+		"no extent, and sticky":      {mqhkID, append(extents, directoryLine, strings.Replace(directoryLine, "s---", "s--T", 1)), []string{del + "unknown", read + "unknown", owner + "no"}},
+		"parent not listed":          {rootID, absent(parentList), nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, append(test.changes, mqhkID, test.id)...)
+			if got := failures(results); !slices.Equal(got, test.missing) {
+				t.Errorf("missing %q, want %q\n%+v", got, test.missing, notPassed(results))
+			}
+		})
+	}
+}
+
+// The checks fail for a queue manager that does not exist on this host, but not for one
+// that has ended.
+func TestCheckMissingQueueManager(t *testing.T) {
+	const status, state = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n", ">>> CTL PAY.1: dspmq -m PAY.1 -o status -x\n"
+	failed := func(block, message string) []string {
+		start := strings.Index(healthyHost, block)
+		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1
+		return []string{healthyHost[start:end], strings.Replace(block, ">>> ", ">>> ERROR ", 1) + message + "\n"}
+	}
+	notInstalled := append(failed(status, "cannot run runmqsc: no such file or directory"), failed(state, "cannot run dspmq: no such file or directory")...)
+	for name, test := range map[string]struct {
+		changes []string
+		missing []string
+	}{
+		"no MQ":     {notInstalled, []string{"rcdmqimg: no"}},
+		"archiving": {append(notInstalled, "LogManagement=Manual", archiveMode), []string{"SET LOG authority: no", "rcdmqimg: no"}},
+		"ended":     {failed(status, "AMQ8146E: IBM MQ queue manager not available."), nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := failures(runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForSave, platform.ForImages}}, test.changes...)); !slices.Equal(got, test.missing) {
+				t.Errorf("missing %q, want %q", got, test.missing)
+			}
+		})
+	}
+}
+
+// Grants must not cause an others-may-delete finding.
+func TestGrantsAdmitNoOtherUsers(t *testing.T) {
+	for name, test := range map[string]struct {
+		id, directory string
+		grants        []string
+	}{
+		"another group": {mqhkID, "mqm:staff drwxr-s---", []string{"chgrp mqm '/var/mqm/log/PAY!1/active'", "chmod g+w '/var/mqm/log/PAY!1/active'"}},
+		"root's own group": {"uid=1001(mqhk) gid=1001(mqhk) groups=1001(mqhk)", "root:root drwxrws---",
+			[]string{"chgrp mqm '/var/mqm/log/PAY!1/active'", joinMqm}},
+		"open to all, and sticky":   {mqhkID, "mqm:mqm drwxrwxrwt", []string{"chmod o-w,-t '/var/mqm/log/PAY!1/active'"}},
+		"another group, and sticky": {mqhkID, "mqm:staff drwxr-xr-t", []string{"chgrp mqm '/var/mqm/log/PAY!1/active'", "chmod g+w,-t '/var/mqm/log/PAY!1/active'"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForDelete}}, "mqm:mqm drwxrws---", test.directory, mqhkID, test.id)
+			if got := grants(results); !slices.Equal(got, test.grants) {
+				t.Errorf("grants %q, want %q", got, test.grants)
+			}
+		})
+	}
+}
+
+// For any owner and mode, the grants let the user delete, and admit no one new except
+// members of mqm.
+func TestWriteGrantsAreSufficient(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		c := &checker{logDir: "/log/active", user: identity{isKnown: true, uid: "1001", name: "mqhk"}}
+		c.user.groups = rapid.SampledFrom([][]string{{"mqhk"}, {"mqhk", "mqm"}, {"mqhk", "staff"}, {"mqhk", "root"}}).Draw(t, "groups")
+		mode := []byte("d" + rapid.StringMatching(`([r-][w-][x-]){3}`).Draw(t, "mode"))
+		if rapid.Bool().Draw(t, "sticky") {
+			mode[stickyOffset] = map[byte]byte{'x': 't', '-': 'T'}[mode[stickyOffset]]
+		}
+		f := file{name: "active", owner: rapid.SampledFrom([]string{"mqm", "root", "mqhk"}).Draw(t, "owner"),
+			group: rapid.SampledFrom([]string{"mqm", "root", "staff", "mqhk"}).Draw(t, "group"), mode: string(mode)}
+		c.logDirEntry = f
+		canDelete := func() bool {
+			return c.logDirEntry.allows(c.user, "wx") == platform.Yes && (!c.logDirEntry.isSticky() || c.user.is(c.logDirEntry.owner))
+		}
+		if canDelete() {
+			return
+		}
+		before := otherDeleters(f)
+		for _, grant := range c.writeGrants() {
+			c.applyGrant(t, strings.Fields(grant))
+		}
+		if !canDelete() {
+			t.Fatalf("%+v became %+v, and %q still cannot delete", f, c.logDirEntry, c.user.groups)
+		}
+		for _, name := range otherDeleters(c.logDirEntry) {
+			if !slices.Contains(before, name) {
+				t.Fatalf("%+v became %+v: %s may delete now", f, c.logDirEntry, name)
+			}
+		}
+	})
+}
+
+// otherDeleters returns the users and groups that an others-may-delete finding would
+// name.
+func otherDeleters(f file) (names []string) {
+	if f.isSticky() {
+		return nil
+	}
+	if f.has(otherOffset, 'w') {
+		names = append(names, "every user")
+	}
+	if f.has(groupOffset, 'w') && f.group != adminGroup && f.group != f.owner {
+		names = append(names, f.group)
+	}
+	return names
+}
+
+// applyGrant simulates a usermod, chgrp or chmod command.
+func (c *checker) applyGrant(t *rapid.T, args []string) {
+	switch args[0] {
+	case "usermod":
+		c.user.groups = append(slices.Clone(c.user.groups), strings.Trim(args[2], "'"))
+		return
+	case "chgrp":
+		c.logDirEntry.group = args[1]
+		return
+	}
+	mode := []byte(c.logDirEntry.mode)
+	for change := range strings.SplitSeq(args[1], ",") {
+		class, perms, isRemoval := strings.Cut(change, "-")
+		if !isRemoval {
+			class, perms, _ = strings.Cut(change, "+")
+		}
+		for _, perm := range perms {
+			if perm == 't' && isRemoval {
+				mode[stickyOffset] = map[byte]byte{'t': 'x', 'T': '-'}[mode[stickyOffset]]
+				continue
+			}
+			i := map[string]int{"u": ownerOffset, "g": groupOffset, "o": otherOffset}[class] + strings.IndexRune("rwx", perm)
+			if mode[i] = byte(perm); isRemoval {
+				mode[i] = '-'
+			}
+		}
+	}
+	if args[0] != "chmod" {
+		t.Fatalf("unexpected command %q", args)
+	}
+	c.logDirEntry.mode = string(mode)
+}

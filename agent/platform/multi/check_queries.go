@@ -1,0 +1,232 @@
+package multi
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// checkQueries checks the queries that a plan and media images rely on.
+func (c *checker) checkQueries() {
+	plan := []platform.Use{platform.ForPlan}
+	c.add(strings.TrimSuffix("user "+c.user.name, " "), true, plan, c.checkUser)
+	c.add("queue manager status", false, plan, c.checkStatus)
+	c.add("queue manager is running on this host", false, plan, c.checkRunning)
+	c.add("recovery points", false, plan, c.checkRecoveryPoints)
+	c.add("data directory from mqs.ini or dspmqinf", true, plan, c.checkDataDir)
+	c.add("qm.ini "+c.qmIni(), false, plan, func(result *platform.Checked) { c.checkReadFile(result, c.qmIni()) })
+	c.add("log type", false, plan, c.checkLogType)
+	c.add("log directory "+c.logDir, false, plan, c.checkLogDir)
+	c.add("log control file "+logControlFile, false, plan, c.checkControlFile)
+	errorLogs := mq.JoinPath(c.dataDir, "errors")
+	c.add("error log "+errorLogs, true, plan, func(result *platform.Checked) { c.checkReadFile(result, mq.JoinPath(errorLogs, "AMQERR01.LOG")) })
+	c.add("free space in the log file system", true, plan, c.queryCheck(mq.Space, c.logDir))
+	c.add("units of work that hold the restart point", true, plan, c.queryCheck(mq.MQSC, queryConnections))
+	c.add("queues that hold the media recovery point", true, plan, c.queryCheck(mq.MQSC, queryQueueStatus))
+	images := []platform.Use{platform.ForImages}
+	c.add("queue depths", false, images, c.queryCheck(mq.MQSC, queryQueueStatus))
+	c.add("maximum message lengths", true, images, c.queryCheck(mq.MQSC, queryQueues))
+	c.add("free space in the log file system for media images", false, images, c.queryCheck(mq.Space, c.logDir))
+}
+
+func (c *checker) checkUser(result *platform.Checked) {
+	body, err := c.query(result, mq.CTL, "id")
+	switch {
+	case err != nil:
+		_, result.Detail = classifyFailure(err)
+	case !c.user.isKnown:
+		result.Detail = "the user is unknown: " + platform.FirstLine(body)
+	default:
+		result.Verdict = platform.Yes
+	}
+}
+
+func (c *checker) checkStatus(result *platform.Checked) {
+	if _, err := c.readStatus(result); err != nil {
+		c.recordFailure(result, err, c.displayGrants)
+		return
+	}
+	result.Verdict = platform.Yes
+}
+
+// displayGrants returns the commands that let a user outside mqm query the queue manager
+// (IBM Documentation, "Granting access to resources on a queue manager").
+func (c *checker) displayGrants() []string {
+	return []string{
+		shellLine("setmqaut", "-m", c.target.Name, "-t", "qmgr", "-g", c.user.privateGroup(), "+connect", "+inq", "+dsp"),
+		shellLine("setmqaut", "-m", c.target.Name, "-n", "**", "-t", "queue", "-g", c.user.privateGroup(), "+dsp"),
+	}
+}
+
+// recordFailure records a failed query in result, with the grants if it was not
+// authorized.
+func (c *checker) recordFailure(result *platform.Checked, err error, grant func() []string) {
+	var cause failureCause
+	cause, result.Detail = classifyFailure(err)
+	if cause != causeUnknown {
+		result.Verdict = platform.No
+	}
+	if cause == causeDenied && grant != nil {
+		result.Grant = grant()
+	}
+}
+
+// queryCheck returns a check that a query succeeds.
+func (c *checker) queryCheck(language mq.Language, text string) func(*platform.Checked) {
+	return func(result *platform.Checked) {
+		grant := c.displayGrants
+		if language != mq.MQSC {
+			grant = c.joinAdminGroup
+		}
+		if _, err := c.query(result, language, text); err != nil {
+			c.recordFailure(result, err, grant)
+			return
+		}
+		result.Verdict = platform.Yes
+	}
+}
+
+// checkRecoveryPoints checks for RECLOG and MEDIALOG. A circular log has neither.
+func (c *checker) checkRecoveryPoints(result *platform.Checked) {
+	_, err := c.readStatus(result)
+	kind, _, _ := c.logType()
+	restart, _ := c.status.Get("RECLOG")
+	media, _ := c.status.Get("MEDIALOG")
+	switch {
+	case kind == mqini.Circular:
+		result.Verdict, result.Detail = platform.Yes, "a circular log has none"
+	case err != nil:
+		result.Detail = "the queue manager status is not available"
+	case restart == "" || media == "":
+		result.Verdict = platform.No
+		result.Detail = fmt.Sprintf("RECLOG(%s) MEDIALOG(%s): without both, deletion is blocked unless the task trusts the error log", restart, media)
+	default:
+		result.Verdict = platform.Yes
+	}
+}
+
+func (c *checker) checkDataDir(result *platform.Checked) {
+	_, from, err := c.findDataDir(result)
+	switch {
+	case err == nil:
+		result.Verdict, result.Detail = platform.Yes, from
+	default:
+		c.recordFailure(result, err, c.joinAdminGroup)
+		result.Detail += "; assuming " + c.dataDir
+	}
+}
+
+func (c *checker) checkReadFile(result *platform.Checked, path string) {
+	if _, err := c.query(result, mq.File, path); err != nil {
+		c.recordFailure(result, err, c.joinAdminGroup)
+		return
+	}
+	result.Verdict = platform.Yes
+}
+
+func (c *checker) checkLogType(result *platform.Checked) {
+	_, _ = c.readStatus(result)
+	_, _ = c.query(result, mq.File, c.qmIni())
+	kind, management, problem := c.logType()
+	result.Detail = problem
+	switch {
+	case problem != "" && !c.hasIni:
+		result.Verdict = platform.Unknown
+	case problem != "":
+		result.Verdict = platform.No
+	default:
+		result.Verdict = platform.Yes
+		result.What += " " + string(kind)
+		if kind == mqini.Linear {
+			result.What += ", LogManagement=" + string(management)
+		}
+	}
+}
+
+func (c *checker) checkLogDir(result *platform.Checked) {
+	_, err := c.query(result, mq.LogDir, c.logDir)
+	switch {
+	case err != nil:
+		c.recordFailure(result, err, c.joinAdminGroup)
+	case len(c.extents) == 0:
+		result.Verdict, result.Detail = platform.No, "the directory contains no log extents"
+	default:
+		result.Verdict, result.Log = platform.Yes, c.logDir
+	}
+}
+
+// checkControlFile looks for the log control file. Depending on the release it is in the
+// log directory or in its parent.
+func (c *checker) checkControlFile(result *platform.Checked) {
+	_, err := c.query(result, mq.LogDir, parentDir(c.logDir))
+	switch {
+	case c.hasControlFile:
+		result.Verdict = platform.Yes
+	case err != nil:
+		c.recordFailure(result, err, c.joinAdminGroup)
+	default:
+		result.Verdict, result.Detail = platform.No, "it is in neither the log directory nor its parent"
+	}
+}
+
+// failureCause is the reason why a query failed.
+type failureCause int
+
+const (
+	causeUnknown failureCause = iota
+	causeDenied
+	causeNotFound
+)
+
+// causeByMessageID lists the messages that explain a failure. See docs/evidence.md for
+// which have been confirmed on a real system.
+var causeByMessageID = map[string]failureCause{
+	"AMQ7077": causeDenied,   // not authorized to perform the requested operation
+	"AMQ8135": causeDenied,   // not authorized
+	"AMQ8118": causeNotFound, // the queue manager does not exist
+	"AMQ8146": causeNotFound, // the queue manager is not available
+	"AMQ7048": causeNotFound, // the queue manager name is not valid or not known
+}
+
+var (
+	messageIDPattern     = regexp.MustCompile(`\bAMQ[0-9]{4}`)
+	notAuthorizedPattern = regexp.MustCompile(`\b2035\b`) // MQRC_NOT_AUTHORIZED
+	deniedPattern        = regexp.MustCompile(`(?i)permission denied|not permitted|access is denied`)
+	notFoundPattern      = regexp.MustCompile(`(?i)no such file|no such command|not found in|command not found|: not found|cannot find the`)
+)
+
+// classifyFailure returns the cause of a failed query and the line that explains it, or
+// else the first line.
+func classifyFailure(err error) (failureCause, string) {
+	var failed *mq.Failed
+	if !errors.As(err, &failed) {
+		switch {
+		case errors.Is(err, fs.ErrPermission):
+			return causeDenied, err.Error()
+		case errors.Is(err, fs.ErrNotExist):
+			return causeNotFound, err.Error()
+		}
+		return causeUnknown, platform.FailureText(err)
+	}
+	for line := range strings.Lines(string(failed.Body)) {
+		line = strings.TrimSpace(line)
+		for _, id := range messageIDPattern.FindAllString(line, -1) {
+			if cause, ok := causeByMessageID[id]; ok {
+				return cause, line
+			}
+		}
+		switch {
+		case deniedPattern.MatchString(line), notAuthorizedPattern.MatchString(line):
+			return causeDenied, line
+		case notFoundPattern.MatchString(line):
+			return causeNotFound, line
+		}
+	}
+	return causeUnknown, platform.FailureText(err)
+}

@@ -1,0 +1,161 @@
+package multi
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// scriptedRunmqsc is a runmqsc that answers from files next to it: .reply and .code for
+// SET LOG, and .before or .after for DISPLAY QMSTATUS. If that file is empty, the queue
+// manager is not available.
+const scriptedRunmqsc = `#!/bin/sh
+read -r command
+echo "5724-H72 (C) Copyright IBM Corp. 1994, 2024."
+echo "Starting MQSC for queue manager $1."
+case $command in
+SET*) >"$0.sent"; cat "$0.reply"; code=$(cat "$0.code") ;;
+*) state=before; code=0; test -e "$0.sent" && state=after
+   test -s "$0.$state" || { echo "AMQ8146E: IBM MQ queue manager not available."; exit 20; }
+   cat "$0.$state" ;;
+esac
+echo "One MQSC command read."
+exit "$code"
+`
+
+// SET LOG counts as done only if it returns a message, which may have any ID of severity
+// I, and ARCHLOG confirms it afterwards.
+func TestMarkArchivedOutcomes(t *testing.T) {
+	status := func(archLog string) string {
+		return "AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)                             CURRLOG(S0000130.LOG)\n   RECLOG(S0000128.LOG)                    MEDIALOG(S0000126.LOG)\n   " + archLog + "\n"
+	}
+	waiting, advanced, none := status("ARCHLOG(S0000120.LOG)"), status("ARCHLOG(S0000121.LOG)"), status("ARCHLOG( )")
+	tests := map[string]struct {
+		reply         string
+		code          int
+		before, after string
+		state         plugins.State
+		wantErr       string
+		sent          bool
+	}{
+		"accepted":                     {"AMQ8005I: IBM MQ queue manager changed.", 0, waiting, advanced, plugins.Done, "", true},
+		"accepted, translated message": {"AMQ7999I: Das Protokoll wurde archiviert.", 0, waiting, none, plugins.Done, "", true},
+		"accepted, without a severity": {"AMQ7999: Log extent archived.", 0, waiting, none, plugins.Done, "", true},
+		"accepted, out of order":       {"AMQ7999I: x", 0, status("ARCHLOG(S0000119.LOG)"), status("ARCHLOG(S0000119.LOG)"), plugins.Done, "", true},
+		"ARCHLOG unchanged":            {"AMQ7999I: x", 0, waiting, waiting, plugins.Failed, "still waits", true},
+		"no message":                   {"", 0, waiting, advanced, plugins.Unknown, "returned no message", true},
+		"text without a message ID":    {"OK", 0, waiting, advanced, plugins.Unknown, "returned no message", true},
+		"refused":                      {"AMQ7998E: The log extent is not known.", 10, waiting, waiting, plugins.Failed, "AMQ7998E", true},
+		"refused, with the wrong code": {"AMQ7998E: The log extent is not known.", 0, waiting, waiting, plugins.Failed, "AMQ7998E", true},
+		"refused, without a severity":  {"AMQ7998: The log extent is not known.", 10, waiting, waiting, plugins.Failed, "exit code 10", true},
+		"a syntax error of severity I": {"AMQ8405I: Syntax error detected at or near end of command segment below:-\nARCHIVED", 0, waiting, waiting, plugins.Failed, "AMQ8405I", true},
+		"not found":                    {"AMQ8147E: IBM MQ object S0000120.LOG not found.", 10, waiting, waiting, plugins.Failed, "AMQ8147E", true},
+		"counted as failed":            {"AMQ7999I: x\nOne valid MQSC command could not be processed.", 0, waiting, advanced, plugins.Failed, "exit code 0", true},
+		"no status afterwards":         {"AMQ7999I: x", 0, waiting, "", plugins.Unknown, "AMQ8146E", true},
+		"no ARCHLOG afterwards":        {"AMQ7999I: x", 0, waiting, status("LOGINUSE(12)"), plugins.Unknown, "does not show ARCHLOG", true},
+		"version without ARCHLOG":      {"AMQ7999I: x", 0, status("LOGINUSE(12)"), none, plugins.Failed, "does not show ARCHLOG", false},
+		"no status before":             {"AMQ7999I: x", 0, "", none, plugins.Failed, "does not show ARCHLOG", false},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			s := newFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126})
+			bin := filepath.Join(t.TempDir(), "with blanks")
+			program := filepath.Join(bin, "runmqsc")
+			must(t, os.Mkdir(bin, 0o700))
+			for suffix, text := range map[string]string{"": scriptedRunmqsc, ".reply": test.reply + "\n", ".code": fmt.Sprint(test.code), ".before": test.before, ".after": test.after} {
+				must(t, os.WriteFile(program+suffix, []byte(text), 0o700))
+			}
+			s.dialer = Dial(local.New(local.Settings{Bin: bin, DataRoot: s.host.Root}))
+			response, state, err := s.gatedWriter().MarkArchived(t.Context(), s.id(120))
+			if state != test.state || (err == nil) != (state == plugins.Done) || test.wantErr != "" && !errorContains(err, test.wantErr) {
+				t.Errorf("%s, %v", state, err)
+			}
+			if _, statErr := os.Stat(program + ".sent"); (statErr == nil) != test.sent || errors.Is(err, connect.ErrNotSent) == test.sent {
+				t.Errorf("sent: %t, %v", statErr == nil, err)
+			}
+			// A rejection returns the queue manager's messages without runmqsc's framing.
+			if body := string(response.Body); state == plugins.Failed && test.state == plugins.Failed && strings.Contains(test.wantErr, "AMQ") && body != test.reply+"\n" {
+				t.Errorf("reply %q was returned as %q", test.reply, body)
+			}
+		})
+	}
+}
+
+// The output of a rejection holds only the messages. If runmqsc itself fails, it holds
+// everything but the banner.
+func TestRejectionOutput(t *testing.T) {
+	framed := func(text string) []byte {
+		return []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : SET LOG ARCHIVED(S0000120.LOG)\n" + text +
+			"\n       : \nOne MQSC command read.\nNo commands have a syntax error.\nOne valid MQSC command could not be processed.\n")
+	}
+	for name, test := range map[string]struct {
+		result connect.ExecResult
+		want   string
+	}{
+		"one message":  {connect.ExecResult{Stdout: framed("AMQ7998E: The log extent is not known."), ExitCode: 10}, "AMQ7998E: The log extent is not known.\n"},
+		"two messages": {connect.ExecResult{Stdout: framed("AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax."), ExitCode: 10}, "AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax.\n"},
+		"with stderr":  {connect.ExecResult{Stdout: framed("AMQ7998E: No."), Stderr: []byte("beside\n"), ExitCode: 10}, "AMQ7998E: No.\nbeside\n"},
+		"not run":      {connect.ExecResult{Stdout: []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\r\nStarting MQSC for queue manager QM1.\r\n\r\nAMQ8146E: not available.\r\n"), ExitCode: 20}, "AMQ8146E: not available.\r\n"},
+	} {
+		for kind, parse := range map[string]func(string, connect.ExecResult) (mqsc.Answer, error){"display": parseDisplay, "change": parseChange} {
+			var failed *connect.ExitError
+			if _, err := parse("QM1", test.result); !errors.As(err, &failed) || string(failed.Output) != test.want {
+				t.Errorf("%s, %s: %v, %q, want %q", name, kind, err, failed.Output, test.want)
+			}
+		}
+	}
+}
+
+func TestMarkArchived(t *testing.T) {
+	s := newFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126, Reuse: []int{99}})
+	w := s.gatedWriter()
+	for _, test := range []struct {
+		name  string
+		state plugins.State
+	}{
+		{"S0000127.LOG", plugins.Done},   // complete, still needed
+		{"S0000130.LOG", plugins.Failed}, // being written
+		{"R0000099.LOG", plugins.Failed},
+		{"S0000127.LOG", plugins.Done},   // again: accepted without change
+		{"S0000119.LOG", plugins.Failed}, // missing: rejected by the queue manager
+		{"S0000120.LOG", plugins.Done},   // no longer needed, so the queue manager reuses it
+	} {
+		_, state, err := w.MarkArchived(t.Context(), recovery.SegmentID{QueueManager: "QM1", Name: test.name})
+		if state != test.state || (err == nil) != (state == plugins.Done) {
+			t.Errorf("%s: %s, %v", test.name, state, err)
+		}
+	}
+	m, err := s.host.Manager("QM1")
+	s.must(err)
+	if !slices.Equal(m.Reported, []int{127, 120}) || s.exists(120) || !s.exists(127) {
+		t.Errorf("reported %v, left %q", m.Reported, s.names())
+	}
+	sent := slices.DeleteFunc(s.calls(), func(c string) bool { return c != "runmqsc QM1" })
+	if len(sent) == 0 {
+		t.Error("nothing was sent")
+	}
+}
+
+// SET LOG is not sent under LogManagement=Manual, and never through Do.
+func TestMarkArchivedFails(t *testing.T) {
+	s := newFixture(t, defaultManager())
+	if _, state, err := s.writer().MarkArchived(t.Context(), s.id(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "Manual") {
+		t.Errorf("%s, %v", state, err)
+	}
+	c := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
+	if _, state, err := s.gatedWriter().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.Refused)) {
+		t.Errorf("SET LOG through Do: %s, %v", state, err)
+	}
+}
