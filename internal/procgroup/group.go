@@ -2,7 +2,10 @@
 // together with its descendants.
 package procgroup
 
-import "os/exec"
+import (
+	"os/exec"
+	"sync/atomic"
+)
 
 // KillOnCancel configures cmd, before it is started, to run in a new process group that
 // is killed when its context ends.
@@ -25,3 +28,9 @@ func Kill(cmd *exec.Cmd) {
 		kill(cmd)
 	}
 }
+
+var used atomic.Bool
+
+// Used reports whether this process has configured any command. Until then, no orphaned
+// process can belong to a command.
+func Used() bool { return used.Load() }

@@ -7,6 +7,8 @@ import (
 	"unicode"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
 func TestWord(t *testing.T) {

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -14,6 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
@@ -126,6 +129,92 @@ func TestOpenDetectsChanges(t *testing.T) {
 				}
 				must(t, content.Close())
 			})
+		})
+	}
+}
+
+// Both file systems produce the same lines, even for unusual names.
+func TestList(t *testing.T) {
+	forEachFS(t, defaultManager(), func(t *testing.T, s *fixture) {
+		modified := time.Date(2026, 5, 27, 12, 0, 0, 123456789, time.UTC)
+		must(t, os.Chtimes(s.path(100), time.Time{}, modified))
+		must(t, os.Chmod(s.path(100), 0o660))
+		for _, name := range []string{"with blank", "line\nend", `quote"`, "größe", "-rf", ">>> QMGR"} {
+			must(t, os.WriteFile(filepath.Join(s.log, name), []byte("x"), 0o600))
+		}
+		must(t, os.Symlink("S0000100.LOG", filepath.Join(s.log, "link")))
+		body, err := s.files.List(t.Context(), s.log)
+		must(t, err)
+		info, err := os.Stat(s.path(100))
+		must(t, err)
+		owner := ownerCache{}.lookup(info)
+		lines := strings.Split(strings.TrimSuffix(string(body), "\n"), "\n")
+		if want := "S0000100.LOG 65536 2026-05-27T12:00:00.123456789Z " + owner + " -rw-rw----"; !slices.Contains(lines, want) {
+			t.Errorf("no line %q in\n%s", want, body)
+		}
+		if len(lines) != 31+7 {
+			t.Errorf("%d lines:\n%s", len(lines), body)
+		}
+		for _, quoted := range []string{`"with blank" 1 `, `"line\nend" 1 `, `"quote\"" 1 `, strconv.Quote("größe") + " 1 ", `-rf 1 `, `">>> QMGR" 1 `} {
+			if !slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l, quoted) }) {
+				t.Errorf("no line %q in\n%s", quoted, body)
+			}
+		}
+		body, err = s.files.List(t.Context(), filepath.Dir(s.log))
+		if err != nil || !strings.Contains(string(body), "amqhlctl.lfh 3 ") || !strings.Contains(string(body), "\nactive ") && !strings.HasPrefix(string(body), "active ") {
+			t.Errorf("%v: %s", err, body)
+		}
+	})
+}
+
+func TestFormatMode(t *testing.T) {
+	for want, mode := range map[string]fs.FileMode{
+		"-rw-rw----": 0o660, "drwxrws---": fs.ModeDir | fs.ModeSetgid | 0o770, "drwxrwsr-x": fs.ModeDir | fs.ModeSetgid | 0o775,
+		"drwxrwxrwt": fs.ModeDir | fs.ModeSticky | 0o777, "-rwSr-Sr-T": fs.ModeSetuid | fs.ModeSetgid | fs.ModeSticky | 0o644,
+		"lrwxrwxrwx": fs.ModeSymlink | 0o777, "prw-------": fs.ModeNamedPipe | 0o600, "crw-rw-rw-": fs.ModeDevice | fs.ModeCharDevice | 0o666,
+		"brw-rw----": fs.ModeDevice | 0o660, "srwx------": fs.ModeSocket | 0o700,
+	} {
+		if got := formatMode(mode); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
+// As in df, blocks reserved for root are neither used nor free. This file system is 52%
+// full according to df, but 82% of its blocks are unavailable.
+func TestSpaceExcludesReservedBlocks(t *testing.T) {
+	const want = "size 97793294336\nfree 47235854336\n"
+	if got := string(connect.FormatSpace(fsys.UsableSpace(4096, 66053021, 53709896, 11532191))); got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+	bin := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(bin, "stat"), []byte("#!/bin/sh\ncase $3 in '%S %b %f %a') echo '4096 66053021 53709896 11532191';; *) exit 1; esac\n"), 0o700))
+	s := newFixture(t, defaultManager(), "env", "PATH="+bin+":"+os.Getenv("PATH"))
+	if got, err := s.files.Space(t.Context(), s.log); err != nil || string(got) != want {
+		t.Errorf("in a container: %q, %v, want %q", got, err, want)
+	}
+}
+
+// BenchmarkList lists 100,000 extents, directly and through shell commands. One iteration
+// is enough: use -benchtime 1x.
+func BenchmarkList(b *testing.B) {
+	const count = 100_000
+	dir := b.TempDir()
+	for i := range count {
+		if err := os.WriteFile(filepath.Join(dir, mq.ExtentName(i)), nil, 0o600); err != nil {
+			b.Fatal(err)
+		}
+	}
+	for name, prefix := range map[string][]string{"this machine": nil, "prefix": {"env"}} {
+		b.Run(name, func(b *testing.B) {
+			transport := New(Settings{Prefix: prefix})
+			for b.Loop() {
+				body, err := transport.files().List(b.Context(), dir)
+				if lines := bytes.Count(body, []byte("\n")); err != nil || lines != count {
+					b.Fatal(lines, err)
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N)/count, "µs/extent")
 		})
 	}
 }

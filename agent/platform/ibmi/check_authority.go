@@ -2,10 +2,13 @@ package ibmi
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -158,4 +161,215 @@ func mergeChecks(checks []objectCheck) []objectCheck {
 		}
 	}
 	return merged
+}
+
+// checkObjects runs one check. It returns false if no selected use needs it.
+func (c *checker) checkObjects(a objectCheck, s layout) (platform.Checked, bool) {
+	authorities, uses := a.authoritiesFor(c.needs)
+	if len(uses) == 0 {
+		return platform.Checked{}, false
+	}
+	result := platform.Checked{What: fmt.Sprintf("%s %s %s %s", a.description, a.object, a.object.kind, strings.Join(authorities, " ")), For: uses, Wanted: a.optional, Verdict: platform.Yes}
+	objects := []object{a.object}
+	if a.object.kind == "*JRNRCV" {
+		objects = a.instances
+		c.checkReceiverCount(&result, s)
+	}
+	for _, o := range objects {
+		c.checkInstance(&result, a, o, authorities)
+	}
+	if result.Verdict == platform.No && len(result.Grant) == 0 && a.object.kind == "*JRNRCV" {
+		c.setGrant(&result, a, authorities)
+	}
+	return result, true
+}
+
+// checkReceiverCount detects receivers that the user is not authorized to:
+// JOURNAL_RECEIVER_INFO silently omits them.
+func (c *checker) checkReceiverCount(result *platform.Checked, s layout) {
+	switch {
+	case s.listed == 0:
+		result.Verdict, result.Detail = platform.Unknown, "no receiver was listed, so none could be tested"
+		if s.counted > 0 {
+			result.Verdict, result.Detail = platform.No, fmt.Sprintf("none of %d receivers is listed", s.counted)
+		}
+	case s.counted > s.listed:
+		result.Verdict, result.Detail = platform.No, fmt.Sprintf("%d of %d receivers are listed", s.listed, s.counted)
+	case s.listed > len(s.receivers):
+		result.Detail = fmt.Sprintf("%d of %d were tested", len(s.receivers), s.listed)
+	}
+}
+
+// checkInstance runs CHKOBJ for one object and keeps the worst verdict in result.
+func (c *checker) checkInstance(result *platform.Checked, a objectCheck, o object, authorities []string) {
+	if o.name == deleteCommand {
+		c.checkCommand(result, a, authorities)
+		return
+	}
+	text, err := chkobjCommand(o, authorities)
+	if err == nil {
+		_, err = c.query(result, mq.CL, text)
+	}
+	if err == nil || result.Verdict == platform.No {
+		return
+	}
+	cause, message := classifyFailure(err)
+	result.Detail = message
+	switch cause {
+	case causeDenied:
+		result.Verdict = platform.No
+		c.setGrant(result, a, authorities)
+	case causeNotFound:
+		result.Verdict = platform.No
+		if o.kind == "*LIB" && a.grant != "" {
+			result.Grant = []string{a.grant}
+			if text, err := grantCommand(a.object, c.user.name, authorities); err == nil {
+				result.Grant = append(result.Grant, text)
+			}
+		}
+	case causeLibraryDenied:
+		result.Verdict, result.Detail = platform.Unknown, detailLibraryDenied
+	default:
+		result.Verdict = platform.Unknown
+	}
+}
+
+// setGrant records the command that grants the authorities.
+func (c *checker) setGrant(result *platform.Checked, a objectCheck, authorities []string) {
+	if a.object.kind == "*CMD" && a.grant != "" {
+		result.Grant = []string{a.grant}
+		return
+	}
+	if text, err := grantCommand(a.object, c.user.name, authorities); err == nil {
+		result.Grant = []string{text}
+	}
+}
+
+// deleteCommand must not appear in a CL query (see [classify.Classify]), so it is checked
+// with OBJECT_PRIVILEGES instead of CHKOBJ.
+const deleteCommand = "DLTJRNRCV"
+
+// sufficientForCommand lists the predefined authorities that allow a command to be run.
+var sufficientForCommand = []string{"*USE", "*CHANGE", "*ALL"}
+
+// checkCommand checks the authority to run a command. The user's private authority takes
+// precedence over that of QMQMADM, and that over the public authority.
+func (c *checker) checkCommand(result *platform.Checked, a objectCheck, authorities []string) {
+	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+a.object.name+"' AND OBJECT_TYPE='*CMD'")
+	if err != nil {
+		result.Verdict = platform.Unknown
+		_, result.Detail = classifyFailure(err)
+		return
+	}
+	t, err := mq.ReadTable(body)
+	if err != nil {
+		result.Verdict, result.Detail = platform.Unknown, err.Error()
+		return
+	}
+	for _, user := range []string{c.user.name, mqAdministrators, "*PUBLIC"} {
+		for _, privilege := range t.Rows() {
+			holder := privilege.Text("AUTHORIZATION_NAME") + privilege.Text("AUTHORIZATION_USER")
+			if holder != user || privilege.Text("SYSTEM_OBJECT_NAME") != a.object.name {
+				continue
+			}
+			result.Detail = user + " has " + privilege.Text("OBJECT_AUTHORITY")
+			if result.Verdict = includesUse(privilege); result.Verdict == platform.No {
+				c.setGrant(result, a, authorities)
+			}
+			return
+		}
+	}
+	result.Verdict, result.Detail = platform.Unknown, "the user cannot see the command's authorities"
+	if slices.Contains(c.user.special, "*ALLOBJ") {
+		result.Verdict, result.Detail = platform.Yes, "*ALLOBJ"
+	}
+}
+
+// includesUse reports whether a row of OBJECT_PRIVILEGES includes *USE, as a predefined
+// set or as individual authorities.
+func includesUse(privilege mq.Row) platform.Verdict {
+	switch authority := strings.ToUpper(privilege.Text("OBJECT_AUTHORITY")); {
+	case slices.Contains(sufficientForCommand, authority):
+		return platform.Yes
+	case authority == "*EXCLUDE":
+		return platform.No
+	}
+	verdict := platform.Yes
+	for _, column := range []string{"OBJECT_OPERATIONAL", "DATA_READ", "DATA_EXECUTE"} {
+		switch strings.ToUpper(privilege.Text(column)) {
+		case "YES":
+		case "NO":
+			return platform.No
+		default:
+			verdict = platform.Unknown
+		}
+	}
+	return verdict
+}
+
+// authorityOrder lists the specific authorities in the order of GRTOBJAUT.
+var authorityOrder = []string{
+	"*OBJOPR", "*OBJMGT", "*OBJEXIST", "*OBJALTER", "*OBJREF", "*READ", "*ADD", "*UPD", "*DLT", "*EXECUTE",
+}
+
+// useAuthorities are the authorities that make up *USE.
+var useAuthorities = []string{"*OBJOPR", "*READ", "*EXECUTE"}
+
+// unionAuthorities returns the sorted union of lists, abbreviated to *USE if it is
+// exactly that.
+func unionAuthorities(lists ...[]string) []string {
+	all := slices.Concat(lists...)
+	if slices.Contains(all, "*USE") {
+		all = append(all, useAuthorities...)
+	}
+	authorities := slices.DeleteFunc(slices.Clone(authorityOrder), func(authority string) bool { return !slices.Contains(all, authority) })
+	if slices.Equal(authorities, useAuthorities) {
+		return []string{"*USE"}
+	}
+	return authorities
+}
+
+// chkobjCommand returns the read-only command that tests authorities on o.
+func chkobjCommand(o object, authorities []string) (string, error) {
+	return o.command("CHKOBJ", nil, authorities)
+}
+
+// grantCommand returns the command that grants authorities on o to user.
+func grantCommand(o object, user string, authorities []string) (string, error) {
+	if err := cl.CheckName(user); err != nil {
+		return "", err
+	}
+	return o.command("GRTOBJAUT", []cl.Param{param("USER", user)}, authorities)
+}
+
+// object identifies an IBM i object.
+type object struct {
+	library, name string // name may be generic, such as AMQA*
+	kind          string // object type, such as *JRN
+}
+
+// command formats a CL command with the parameters OBJ, OBJTYPE, extra and AUT.
+func (o object) command(commandName string, extra []cl.Param, authorities []string) (string, error) {
+	prefix := o.name
+	if n := len(prefix); n > 1 && prefix[n-1] == '*' {
+		prefix = prefix[:n-1]
+	}
+	for _, name := range []string{o.library, prefix} {
+		if err := cl.CheckName(name); err != nil {
+			return "", err
+		}
+	}
+	params := append([]cl.Param{param("OBJ", o.String()), param("OBJTYPE", o.kind)}, extra...)
+	return cl.Command{Name: commandName, Params: append(params, param("AUT", authorities...))}.String(), nil
+}
+
+// String returns LIBRARY/NAME.
+func (o object) String() string { return cl.Qualified{Library: o.library, Name: o.name}.String() }
+
+func param(keyword string, texts ...string) cl.Param {
+	values := make([]cl.Value, len(texts))
+	for i, text := range texts {
+		values[i] = cl.Value{Text: text}
+	}
+	return cl.Param{Keyword: keyword, Values: values}
 }

@@ -1,14 +1,19 @@
 package ibmi
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/base32"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
+	"sync"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/cl"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -57,4 +62,150 @@ func saveFileFor(id recovery.SegmentID, store connect.Store) (saveFile, error) {
 		return saveFile{}, err
 	}
 	return saveFile{file, newCommand(id, create), newCommand(id, save), newCommand(id, restore), newCommand(id, remove)}, nil
+}
+
+// Restore errors. They are joined with the system's [connect.MessageError].
+var (
+	errInvalidCopy  = errors.New("the copy is not a save file that contains the receiver")
+	errWrongLibrary = errors.New("the receiver does not belong to that library")
+)
+
+// cleanupTimeout limits the deletion of a save file, which is attempted even after the
+// caller's context has ended.
+const cleanupTimeout = time.Minute
+
+// Save saves the receiver to a new save file and opens that. The save file is deleted
+// when the content is closed or the save fails.
+func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
+	s, err := saveFileFor(id, store)
+	if err != nil {
+		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, err)
+	}
+	if err := w.lock(ctx); err != nil {
+		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, err)
+	}
+	defer w.sem.Release(1)
+	if _, err := w.createSaveFile(ctx, s); err != nil {
+		return connect.Content{}, fmt.Errorf("saving receiver %s: creating the save file: %w", id, err)
+	}
+	content, err := w.saveAndOpen(ctx, s)
+	if err != nil {
+		return connect.Content{}, fmt.Errorf("saving receiver %s: %w", id, errors.Join(err, w.deleteSaveFile(ctx, s)))
+	}
+	return content, nil
+}
+
+// createSaveFile creates s. If it already exists (CPF7010) it is replaced: the name is
+// reserved, so it is a leftover of an interrupted run.
+func (w *writer) createSaveFile(ctx context.Context, s saveFile) (mq.Answer, error) {
+	response, err := w.job.Run(ctx, s.create)
+	if !isRejectedWith(err, "CPF7010") {
+		return response, err
+	}
+	if err := w.deleteSaveFile(ctx, s); err != nil {
+		return response, fmt.Errorf("removing the leftover of an earlier run: %w", err)
+	}
+	return w.job.Run(ctx, s.create)
+}
+
+func (w *writer) saveAndOpen(ctx context.Context, s saveFile) (connect.Content, error) {
+	if _, err := w.job.Run(ctx, s.save); err != nil {
+		return connect.Content{}, err
+	}
+	source, size, err := w.job.ReadSaveFile(ctx, s.delete.QueueManager, s.name)
+	if err != nil {
+		return connect.Content{}, fmt.Errorf("reading save file %s: %w", s.name, err)
+	}
+	reader := &saveFileReader{ReadCloser: source, cleanup: func() error {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		if err := w.lock(ctx); err != nil {
+			return err
+		}
+		defer w.sem.Release(1)
+		return w.deleteSaveFile(ctx, s)
+	}}
+	return connect.Content{ReadCloser: reader, Bytes: size, SaveFile: true, Origin: s.name.String(), Log: w.logDir}, nil
+}
+
+// saveFileReader deletes its save file when it is closed.
+type saveFileReader struct {
+	io.ReadCloser
+	cleanup func() error
+	once    sync.Once
+}
+
+func (f *saveFileReader) Close() (err error) {
+	f.once.Do(func() { err = errors.Join(f.ReadCloser.Close(), f.cleanup()) })
+	return err
+}
+
+// deleteSaveFile deletes s if it exists, even if ctx has ended.
+func (w *writer) deleteSaveFile(ctx context.Context, s saveFile) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	if _, err := w.job.Run(ctx, s.delete); err != nil && !isRejectedWith(err, "CPF2105") {
+		return fmt.Errorf("deleting save file %s: %w", s.name, err)
+	}
+	return nil
+}
+
+// Discard deletes the save file of an interrupted Save or Restore. It does nothing for a
+// store that uses no save files.
+func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, store connect.Store) error {
+	s, err := saveFileFor(id, store)
+	if errors.Is(err, connect.ErrNoLibrary) || errors.Is(err, connect.ErrExternalStore) {
+		return nil
+	}
+	if err == nil {
+		err = w.lock(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("discarding the save file of receiver %s: %w", id, err)
+	}
+	defer w.sem.Release(1)
+	return w.deleteSaveFile(ctx, s)
+}
+
+// Restore uploads the copy to a save file, restores the receiver from it and returns the
+// messages of RSTOBJ. Restore several receivers newest first, so that each can be linked
+// to its successor in the chain.
+func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connect.Store, content io.Reader) (mq.Answer, error) {
+	s, err := saveFileFor(copied.Segment, store)
+	if err == nil {
+		err = w.lock(ctx)
+	}
+	if err != nil {
+		return mq.Answer{}, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
+	}
+	defer w.sem.Release(1)
+	if response, err := w.createSaveFile(ctx, s); err != nil {
+		return response, fmt.Errorf("restoring receiver %s: creating the save file: %w", copied.Segment, err)
+	}
+	response, err := w.uploadAndRestore(ctx, s, content)
+	if err = errors.Join(err, w.deleteSaveFile(ctx, s)); err != nil {
+		return response, fmt.Errorf("restoring receiver %s: %w", copied.Segment, err)
+	}
+	return response, nil
+}
+
+func (w *writer) uploadAndRestore(ctx context.Context, s saveFile, content io.Reader) (mq.Answer, error) {
+	if err := w.job.WriteSaveFile(ctx, s.restore.QueueManager, s.name, content); err != nil {
+		return mq.Answer{}, fmt.Errorf("writing the copy to save file %s: %w", s.name, err)
+	}
+	response, err := w.job.Run(ctx, s.restore)
+	switch {
+	case isRejectedWith(err, "CPF3773"):
+		return response, fmt.Errorf("%w: %w", connect.ErrExists, err)
+	case isRejectedWith(err, "CPF3782", "CPF3770", "CPF3707"):
+		return response, fmt.Errorf("%w: %w", errInvalidCopy, err)
+	case isRejectedWith(err, "CPF707F"):
+		return response, fmt.Errorf("%w: %w", errWrongLibrary, err)
+	case err != nil:
+		return response, err
+	}
+	if err := w.job.AssociateReceivers(ctx, s.restore.QueueManager); err != nil {
+		return response, fmt.Errorf("the receiver was restored but not associated with its journal: %w", err)
+	}
+	return response, nil
 }

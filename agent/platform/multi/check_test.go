@@ -124,28 +124,28 @@ func TestCheck(t *testing.T) {
 		{"restored as mqm", platform.Needs{}, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, nil, nil},
 		{"not in mqm", forAll, []string{memberOfMqm, noMember},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no", "read the extents: no", "rcdmqimg: no"}, []string{joinMqm}},
-		{"everybody may read and write", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}},
+		{"world-writable", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}},
 			[]string{memberOfMqm, noMember, "drwxrws---", "drwxrwsrwx", extents, "mqm:mqm -rw-rw-r--"}, nil, nil},
 		{"directory not writable", forAll, []string{directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'"}},
 		{"directory not writable, nor a member", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{memberOfMqm, noMember, directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'", joinMqm}},
-		{"owner without the right", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqhk:mqm dr-xrws---"},
+		{"owner lacks permission", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqhk:mqm dr-xrws---"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod u+w '/var/mqm/log/PAY!1/active'"}},
 		{"an access control list", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxr-s---+"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: unknown"}, nil},
 		{"sticky", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod -t '/var/mqm/log/PAY!1/active'"}},
-		{"sticky, and its own", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
+		{"sticky, as the owner", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
 		{"root", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{"uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm, "uid=0(root) gid=0(root)"}, nil, nil},
-		{"nobody says who asks", forAll, []string{header("CTL PAY.1: id"), header("ERROR CTL PAY.1: id")},
+		{"id fails", forAll, []string{header("CTL PAY.1: id"), header("ERROR CTL PAY.1: id")},
 			[]string{"user: unknown", "delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "rcdmqimg: unknown"}, nil},
 		{"owners not listed", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{" 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "", " 2026-05-28T01:00:00Z mqm:mqm -rw-rw----", "", " 2026-05-28T02:00:00Z mqm:mqm -rw-rw----", " - - -"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "write into /var/mqm/log/PAY!1/active: unknown", "restored extents' owner: unknown"}, nil},
 		{"qm.ini unreadable", forAll, []string{header("FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\n"), header("ERROR FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\nopen /x/qm.ini: permission denied\n")},
 			[]string{"qm.ini /var/mqm/qmgrs/PAY!1/qm.ini: no", "log type: unknown"}, []string{joinMqm}},
 		{"qm.ini and the queue manager differ", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"LogType=LINEAR", "LogType=CIRCULAR"}, []string{"log type: no"}, nil},
-		{"no points", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"recovery points: no"}, nil},
+		{"no media recovery point", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"recovery points: no"}, nil},
 		{"no control file", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"amqhlctl.lfh", "other.lfh"}, []string{"log control file: no"}, nil},
 		{"archive", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}}, []string{"LogManagement=Manual", archiveMode}, nil, nil},
 		{"archive without chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, noMember, extents, "mqm:mqm -rw-rw-r--",
@@ -301,4 +301,35 @@ func (s fakeSystem) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 		}
 	}
 	return mq.Answer{}, &mq.NotAnswered{Question: q}
+}
+
+// No grant may contain a name with unprintable characters, whatever its source. The check
+// still fails.
+func TestCheckOmitsUnprintableGrants(t *testing.T) {
+	for name, test := range map[string]struct {
+		needs      platform.Needs
+		changes    []string
+		missing    []string
+		wantNotice bool // the detail says that the grant was omitted
+	}{
+		"user from id": {platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{mqhkID, "uid=1001(r\x00\x7ft) gid=1001(mqhk)"},
+			[]string{"delete in /var/mqm/log/PAY!1/active: unknown"}, false},
+		"user from the command line": {platform.Needs{Uses: []platform.Use{platform.ForDelete}, User: "mqhk\nreboot"}, []string{memberOfMqm, noMember},
+			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, true},
+		"group of the extents": {platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"mqm:mqm -rw-rw----", "mqm:m\x01qm -rw-rw----"},
+			[]string{"read the extents: no"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			results := runChecks(t, test.needs, test.changes...)
+			if got := failures(results); !slices.Equal(got, test.missing) {
+				t.Errorf("missing %q, want %q", got, test.missing)
+			}
+			if got := grants(results); len(got) > 0 {
+				t.Errorf("grants %q", got)
+			}
+			if hasNotice := strings.Contains(notPassed(results)[0].Detail, "is not printed"); hasNotice != test.wantNotice {
+				t.Errorf("%+v", notPassed(results))
+			}
+		})
+	}
 }

@@ -198,7 +198,7 @@ func TestParseDisplay(t *testing.T) {
 		"refused, old":       {10, framed("AMQ8135: Not authorized."), "exit code 10"},
 		"severe":             {0, framed("AMQ6004S: An error occurred."), "AMQ6004S"},
 		"another object":     {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM2)       STATUS(RUNNING)"), `"QM2"`},
-		"malformed":          {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)       LOGPATH(/var\n\n"), "torn"},
+		"malformed":          {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)       LOGPATH(/var\n\n"), "malformed"},
 		"no trailer":         {0, strings.TrimSuffix(framed("AMQ8005I: done."), "One MQSC command read.\n"), "incomplete"},
 		"a channel":          {0, framed("AMQ8417I: Display Channel Status details.\n   CHANNEL(A)    RQMNAME(QM2)"), ""},
 		"Japanese":           {0, "キュー・マネージャー QM1 に対して MQSC を開始中です。\nAMQ8705I: x\n   QMNAME(QM1)\n1 つの MQSC コマンドが読み取られました。\n", "English"},
