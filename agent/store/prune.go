@@ -21,12 +21,11 @@ type End /*rename:End:EndFunc*/ func(recovery.Copy) (recovery.Position, bool)
 
 // PruneDecision is the result of applying retention to one copy.
 type Fate /*rename:Fate:PruneDecision*/ struct {
-	Entry Entry
-	End   recovery.Position // position of the last entry; 0 if unknown
-	// no recovery needs the copy
-	Goes/*rename:Goes:Eligible*/ bool
-	Why/*rename:Why:Reason*/ string  // human-readable
-	Gone/*rename:Gone:Removed*/ bool // set by [Repository.Prune]
+	Entry                             Entry
+	End                               recovery.Position // position of the last entry; 0 if unknown
+	Goes/*rename:Goes:Eligible*/ bool // no recovery needs the copy
+	Why/*rename:Why:Reason*/ string   // human-readable
+	Gone/*rename:Gone:Removed*/ bool  // set by [Repository.Prune]
 }
 
 // PlanPrune decides which copies of one queue manager are eligible for removal. The
