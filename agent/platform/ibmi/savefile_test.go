@@ -219,7 +219,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 	for n := 2; n >= 0; n-- {
 		response, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", n)}, vault, bytes.NewReader(copies[n]))
 		if err != nil || !strings.Contains(string(response.Body), "CPC3703") {
-			t.Fatalf("%v, answer %q", err, response.Body)
+			t.Fatalf("%v, response %q", err, response.Body)
 		}
 	}
 	if got := s.receivers("ORDERS"); got != "0S 1S 2S 3A" || s.saveFiles("MQVAULT") != "" {

@@ -67,7 +67,7 @@ func TestOnlyChangesAreSent(t *testing.T) {
 	for _, c := range commands {
 		response, state, err := w.Do(t.Context(), c)
 		if !errors.As(err, new(*mq.Refused)) || state != plugins.Failed || len(response.Body) > 0 {
-			t.Errorf("%s %q: state %s, error %v, answer %q", c.Language, c.Text, state, err, response.Body)
+			t.Errorf("%s %q: state %s, error %v, response %q", c.Language, c.Text, state, err, response.Body)
 		}
 	}
 	if s.digest() != before {
@@ -116,11 +116,11 @@ func TestDo(t *testing.T) {
 			text += err.Error()
 		}
 		if state != test.want || (err == nil) != (state == plugins.Done) || !strings.Contains(text, test.wantText) {
-			t.Errorf("%s: state %s, error %v, answer %q", test.name, state, err, response.Body)
+			t.Errorf("%s: state %s, error %v, response %q", test.name, state, err, response.Body)
 		}
 		var message *connect.MessageError
 		if errors.As(err, &message) && (message.ID != "CPF9801" || !strings.Contains(string(response.Body), "CPF9801: ")) {
-			t.Errorf("%s: %+v, answer %q", test.name, message, response.Body)
+			t.Errorf("%s: %+v, response %q", test.name, message, response.Body)
 		}
 	}
 	if got := s.receivers("ORDERS"); got != "0O 1O 2O 3O 4A" {
@@ -219,7 +219,7 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 		}
 	}
 	if response, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Done || !strings.Contains(string(response.Body), "CPC2191") {
-		t.Errorf("state %s, error %v, answer %q", state, err, response.Body)
+		t.Errorf("state %s, error %v, response %q", state, err, response.Body)
 	}
 	_ = s.save(w, receiverID("ORDERS", 1)) // mqhk's own copy does not mark the receiver as saved
 	if got := s.receivers("ORDERS"); got != "1O 2O 3A" {

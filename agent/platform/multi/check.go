@@ -21,9 +21,10 @@ const (
 	queryConnections = "DISPLAY CONN(*) ALL"
 	queryQueueStatus = "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
 	queryQueues      = "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
-	defaultMQSIni    = "/var/mqm/mqs.ini"
-	defaultDataDir   = "/var/mqm/qmgrs/"
-	defaultLogDir    = "/var/mqm/log/"
+
+	defaultMQSIni  = "/var/mqm/mqs.ini"
+	defaultDataDir = "/var/mqm/qmgrs/"
+	defaultLogDir  = "/var/mqm/log/"
 )
 
 // statusRunning is the only STATUS that permits work on the log. A translation of it is

@@ -74,7 +74,7 @@ func TestRefusedAndUnsupportedQueries(t *testing.T) {
 		{mq.SQL, "QSYS2.JOURNAL_INFO", new(*mq.NotAnswered)},
 		{mq.File, "/no/such/file", new(*mq.NotAnswered)},
 		{mq.File, s.log, new(*mq.Failed)}, // a directory
-		{mq.LogDir, "/no/such/folder", new(*mq.Failed)},
+		{mq.LogDir, "/no/such/dir", new(*mq.Failed)},
 	} {
 		if _, err := s.query(test.language, test.text); !errors.As(err, test.want) {
 			t.Errorf("%s: %v, want %T", test.text, err, test.want)
