@@ -81,8 +81,7 @@ type Request struct {
 	Run, Task string
 	Round     int // 1 for the first plan of a run
 	Target    mq.Target
-	// validated against Description.Schema, with defaults applied
-	Config schema.Value
+	Config    schema.Value // validated against Description.Schema, with defaults applied
 	Promise/*rename:Promise:Retention*/ recovery.Promise
 	Store                                              string // name of the task's store, or empty
 	Earlier/*rename:Earlier:PreviousResults*/ []Result // results of the actions of earlier rounds

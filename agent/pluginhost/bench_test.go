@@ -53,7 +53,7 @@ func BenchmarkHash(b *testing.B) {
 
 // BenchmarkQuery measures the round trip of one query from a plugin process.
 func BenchmarkQuery(b *testing.B) {
-	p := startPlugin(b, "one question after another", Settings{})
+	p := startPlugin(b, "sequential queries", Settings{})
 	r := request
 	r.Round = b.N
 	queries := 0

@@ -10,8 +10,6 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
-
-	"github.com/mqhk/mqhk/plugins/serve"
 )
 
 // binary is an executable that has been opened and hashed. On Linux the host runs an
@@ -157,9 +155,6 @@ func (b binary) verifyPath() error {
 	}
 	return nil
 }
-
-// Protocol is the plugin protocol version that this host supports.
-const Protocol = serve.ProtocolVersion
 
 // Hash returns the SHA-256 of a file in lower-case hex, as [Start] compares it with
 // Source.SHA256. It fails without blocking if the file is not a regular file.

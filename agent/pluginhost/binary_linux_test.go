@@ -73,7 +73,7 @@ func rewriteInPlace(t *testing.T) {
 	})
 	ran, refused := 0, 0
 	for range testrun.Pick(15, 200) {
-		_, err := Start(context.Background(), Source{Name: "stranger", Path: path, SHA256: hash}, Settings{SocketBase: dir})
+		_, err := Start(context.Background(), Source{Name: "fake", Path: path, SHA256: hash}, Settings{SocketBase: dir})
 		var hashErr *HashError
 		var failed *StartError
 		switch {

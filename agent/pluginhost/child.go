@@ -215,7 +215,7 @@ func closeFiles(files []*os.File) {
 
 func lifelineEnv(spec string) string { return serve.EnvLifeline + "=" + spec }
 
-// This file implements go-plugin's runner.Runner.
+// The methods below implement go-plugin's runner.Runner.
 
 // Start launches the process.
 func (c *child) Start(context.Context) error { return c.start() }

@@ -26,43 +26,43 @@ type eventForwarder struct {
 	limiter *logLimiter
 }
 
-func newEventForwarder(events Events, plugin, target string, rate int) *eventForwarder {
-	l := &eventForwarder{events: events, handler: slog.DiscardHandler, limiter: newLogLimiter(rate)}
+func newEventForwarder(events Events, plugin, target string, logRate int) *eventForwarder {
+	f := &eventForwarder{events: events, handler: slog.DiscardHandler, limiter: newLogLimiter(logRate)}
 	if events.Log != nil {
 		attrs := []slog.Attr{slog.String("plugin", plugin)}
 		if target != "" {
 			attrs = append(attrs, slog.String("target", target))
 		}
-		l.handler = events.Log.WithAttrs(attrs)
+		f.handler = events.Log.WithAttrs(attrs)
 	}
-	return l
+	return f
 }
 
 // minLevel returns the lowest standard level that the handler accepts.
-func (l *eventForwarder) minLevel(ctx context.Context) slog.Level {
+func (f *eventForwarder) minLevel(ctx context.Context) slog.Level {
 	for level := slog.LevelDebug; level <= slog.LevelError; level += 4 {
-		if l.handler.Enabled(ctx, level) {
+		if f.handler.Enabled(ctx, level) {
 			return level
 		}
 	}
 	return slog.LevelError + 4
 }
 
-func (l *eventForwarder) progress(p *wire.Progress) {
-	if l.events.Progress != nil {
-		l.events.Progress(p.GetDone(), p.GetTotal(), sanitize(p.GetLabel(), maxLine))
+func (f *eventForwarder) progress(p *wire.Progress) {
+	if f.events.Progress != nil {
+		f.events.Progress(p.GetDone(), p.GetTotal(), sanitize(p.GetLabel(), maxLine))
 	}
 }
 
-func (l *eventForwarder) record(ctx context.Context, r *wire.LogRecord) {
+func (f *eventForwarder) record(ctx context.Context, r *wire.LogRecord) {
 	level := slog.Level(r.GetLevel())
-	if !l.handler.Enabled(ctx, level) {
+	if !f.handler.Enabled(ctx, level) {
 		return
 	}
-	if !l.limiter.allow(time.Now()) {
+	if !f.limiter.allow(time.Now()) {
 		return
 	}
-	l.logDropped(ctx)
+	f.logDropped(ctx)
 	at := wire.DecodeTime(r.GetTime())
 	if at.IsZero() {
 		at = time.Now()
@@ -71,13 +71,13 @@ func (l *eventForwarder) record(ctx context.Context, r *wire.LogRecord) {
 	for _, a := range r.GetAttributes() {
 		record.AddAttrs(sanitizedAttr(a))
 	}
-	_ = l.handler.Handle(ctx, record)
+	_ = f.handler.Handle(ctx, record)
 }
 
 // logDropped logs the number of records dropped by the rate limit.
-func (l *eventForwarder) logDropped(ctx context.Context) {
-	if n := l.limiter.takeDropped(); n > 0 && l.handler.Enabled(ctx, slog.LevelWarn) {
-		_ = l.handler.Handle(ctx, l.limiter.droppedRecord(n))
+func (f *eventForwarder) logDropped(ctx context.Context) {
+	if n := f.limiter.takeDropped(); n > 0 && f.handler.Enabled(ctx, slog.LevelWarn) {
+		_ = f.handler.Handle(ctx, f.limiter.droppedRecord(n))
 	}
 }
 

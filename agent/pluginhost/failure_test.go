@@ -23,7 +23,7 @@ func TestStartFails(t *testing.T) {
 		behaviour string
 		want      []string // substrings of the error
 	}{
-		{"exit before handshake", []string{"starting plugin stranger", "exit status 3", "| no licence for this machine"}},
+		{"exit before handshake", []string{"starting plugin fake", "exit status 3", "| no licence for this machine"}},
 		{"print before handshake", []string{`loading... \x1b[31m`}},
 		{"silent", []string{"handshake timed out after 300ms"}},
 		{"hang in describe", []string{"handshake timed out after 300ms"}},
@@ -247,7 +247,7 @@ func TestGarbageOnStandardError(t *testing.T) {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if want := `level=WARN msg="half full" plugin=stranger disk=7`; !slices.Contains(got, want) || len(got) < 5 {
+	if want := `level=WARN msg="half full" plugin=fake disk=7`; !slices.Contains(got, want) || len(got) < 5 {
 		t.Errorf("%q is not among %q", want, got)
 	}
 	if want := `\xff\x00\x1b]`; !slices.Contains(p.log.tail(), want) {

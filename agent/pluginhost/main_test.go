@@ -104,7 +104,7 @@ func blockForever() { <-make(chan struct{}) }
 
 // fakeSource returns a Source that runs the test binary as a fakePlugin.
 func fakeSource(behaviour string) Source {
-	return Source{Name: "stranger", Args: []string{"plugin-serve", "stranger"}, Env: []string{envPlugin + "=" + behaviour}}
+	return Source{Name: "fake", Args: []string{"plugin-serve", "fake"}, Env: []string{envPlugin + "=" + behaviour}}
 }
 
 // fakePlugin is a plugin whose behaviour is selected by name.
@@ -112,7 +112,7 @@ type fakePlugin struct{ behaviour string }
 
 func (s fakePlugin) Describe() plugins.Description {
 	d := plugins.Description{
-		Name: "stranger", Version: "1.2.3", Doc: "A fake plugin for tests.",
+		Name: "fake", Version: "1.2.3", Doc: "A fake plugin for tests.",
 		Platforms: []mq.Platform{mq.IBMi},
 		Languages: []mq.Language{mq.MQSC},
 		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindCustom},
@@ -160,21 +160,21 @@ func (s fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 	case "fail in plan":
 		_, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"})
 		return plugins.Plan{}, fmt.Errorf("no plan for %s: %w", r.Target, err)
-	case "questions":
+	case "concurrent queries":
 		return queryConcurrently(ctx, host)
-	case "one question after another":
+	case "sequential queries":
 		for range r.Round {
 			if _, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); err != nil {
 				return plugins.Plan{}, err
 			}
 		}
-	case "question in CL":
+	case "query in CL":
 		_, err := host.Ask(ctx, mq.Question{Language: mq.CL, Text: "DSPJRN"})
 		return plugins.Plan{}, err
-	case "change as a question":
+	case "change as a query":
 		_, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "ALTER QLOCAL(A) PUT(DISABLED)"})
 		return plugins.Plan{}, err
-	case "nonsense as a question":
+	case "nonsense as a query":
 		_, err := host.Ask(ctx, mq.Question{Language: mq.MQSC, Text: "please"})
 		return plugins.Plan{}, err
 	case "cancel":
@@ -190,7 +190,7 @@ func (s fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 		return inventoryPlan(), nil
 	case "unlisted action":
 		return plugins.Plan{Actions: []plugins.Action{{ID: "1", Kind: plugins.KindDelete}}}, nil
-	case "big earlier":
+	case "many previous results":
 		return plugins.Plan{Objects: []plugins.Object{{Name: fmt.Sprint(len(r.Earlier))}}}, nil
 	}
 	return plugins.Plan{Again: r.Round == 1, Objects: []plugins.Object{{Kind: "queue", Name: r.Target.Name}}}, nil
@@ -251,7 +251,7 @@ func hugePlan(segments int) plugins.Plan {
 			Opened: fmt.Sprintf("2026-05-27-13.59.%06d", i), Fingerprint: fmt.Sprintf("attached %d size 100412", i),
 		})
 		m.Verdicts = append(m.Verdicts, recovery.Verdict{
-			Kind: recovery.Delete, Reason: "behind", Why: "lies before AMQA000008, from where a recovery reads",
+			Kind: recovery.Delete, Reason: "behind", Why: "older than AMQA000008, where recovery starts",
 		})
 	}
 	return plugins.Plan{Decision: recovery.Decision{Managers: []recovery.ManagerDecision{m}}}

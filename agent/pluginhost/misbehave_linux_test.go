@@ -75,7 +75,7 @@ func TestMisbehavingAtStart(t *testing.T) {
 		{"panic in describe", 0, []string{"panic in Describe: who am I"}},
 		{"stop itself at the start", shortTimeout, []string{"timed out after 300ms"}},
 		{"leave a child and hang in start", shortTimeout, []string{"timed out after 300ms"}},
-		{"claim another's name", 0, []string{`reports its name as "journal"`}},
+		{"report another name", 0, []string{`reports its name as "journal"`}},
 		{"wire: no name", 0, []string{`reports its name as ""`}},
 		{"wire: an enormous description", 0, []string{"larger than max"}},
 	} {
@@ -155,7 +155,7 @@ func TestHangingCallsTimeOut(t *testing.T) {
 		{"hang in perform", "Perform"},
 		{"stop itself", "Plan"},
 		{"wire: hang", "Plan"},
-		{"wire: progress without end", "Plan"},
+		{"wire: endless progress", "Plan"},
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, Settings{CallLimit: shortTimeout})
@@ -206,14 +206,14 @@ func TestStopKillsDescendants(t *testing.T) {
 func TestProtocolViolationsFailOnlyTheCall(t *testing.T) {
 	for _, test := range []struct{ behaviour, call, want string }{
 		{"panic in a handler", "Plan", "panic in Plan: out of receivers"},
-		{"a change as a question", "Plan", "a change command is not allowed as a query"},
-		{"two commands as a question", "Plan", "refused"},
+		{"a change as a query", "Plan", "a change command is not allowed as a query"},
+		{"two commands as a query", "Plan", "refused"},
 		{"perform another command", "Perform", "not the command of the action being performed"},
 		{"perform on another queue manager", "Perform", "not the command of the action being performed"},
 		{"a result of another action", "Perform", `the result is for action "8", not "7"`},
 		{"wire: a command in a plan", "Plan", "not the command of the action being performed"},
 		{"wire: a command in a plan", "Confirm", "not the command of the action being performed"},
-		{"wire: a plan for a result", "Perform", "returned a plan instead of a result"},
+		{"wire: a plan instead of a result", "Perform", "returned a plan instead of a result"},
 		{"wire: no result", "Plan", "returned no result"},
 		{"wire: one id twice", "Plan", "is already in use"},
 		{"wire: an enormous reply", "Plan", "larger than max"},
@@ -241,11 +241,11 @@ func TestLimits(t *testing.T) {
 		behaviour, resource string
 		settings            Settings
 	}{
-		{"a million questions", "queries", Settings{MaxQueries: 2000}},
-		{"wire: a million questions at once", "queries", Settings{MaxQueries: 2000}},
-		{"wire: a plan without end", "bytes of a plan", Settings{MaxPlanSize: 1 << 20}},
-		{"eat memory", "bytes of resident memory", Settings{MaxMemory: memory, CallLimit: hang}},
-		{"eat memory in a child", "bytes of resident memory", Settings{MaxMemory: memory, CallLimit: hang}},
+		{"a million queries", "queries", Settings{MaxQueries: 2000}},
+		{"wire: a million queries at once", "queries", Settings{MaxQueries: 2000}},
+		{"wire: an endless plan", "bytes of a plan", Settings{MaxPlanSize: 1 << 20}},
+		{"allocate memory", "bytes of resident memory", Settings{MaxMemory: memory, CallLimit: hang}},
+		{"allocate memory in a child", "bytes of resident memory", Settings{MaxMemory: memory, CallLimit: hang}},
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, test.settings)

@@ -89,7 +89,7 @@ func TestHashedFileRunsAfterReplacement(t *testing.T) {
 	defer opened.close()
 	tree := newProcessTree(marker{dir: t.TempDir(), host: hostID()})
 	defer tree.release()
-	c := newChild(Source{Name: "stranger"}, opened, []string{envPlugin + "=exit before handshake"}, t.TempDir(), newStderrLog(slog.DiscardHandler, "stranger", 200), tree)
+	c := newChild(Source{Name: "fake"}, opened, []string{envPlugin + "=exit before handshake"}, t.TempDir(), newStderrLog(slog.DiscardHandler, "fake", 200), tree)
 	if err := c.start(); err != nil {
 		t.Fatal(err)
 	}

@@ -105,7 +105,7 @@ func TestLifecycle(t *testing.T) {
 
 func TestManyTargetsOnOneProcess(t *testing.T) {
 	t.Parallel()
-	p := startPlugin(t, "questions", Settings{MaxConcurrentQueries: 4})
+	p := startPlugin(t, "concurrent queries", Settings{MaxConcurrentQueries: 4})
 	var group sync.WaitGroup
 	for range 8 {
 		group.Go(func() {
@@ -126,7 +126,7 @@ func TestManyTargetsOnOneProcess(t *testing.T) {
 
 func TestPreviousResultsReachPlugin(t *testing.T) {
 	t.Parallel()
-	p := startPlugin(t, "big earlier", Settings{})
+	p := startPlugin(t, "many previous results", Settings{})
 	r := request
 	for i := range 20_000 {
 		r.Earlier = append(r.Earlier, plugins.Result{Action: fmt.Sprint(i), State: plugins.Done, Evidence: strings.Repeat("CSQE121I ", 30)})
@@ -142,7 +142,7 @@ func TestProgressAndLog(t *testing.T) {
 	p := startPlugin(t, "log", Settings{})
 	var got []string
 	events := Events{
-		Progress: func(done, total int64, what string) { got = append(got, fmt.Sprintf("%d/%d %s", done, total, what)) },
+		Progress: func(done, total int64, label string) { got = append(got, fmt.Sprintf("%d/%d %s", done, total, label)) },
 		Log:      newLineHandler(func(line string) { got = append(got, line) }),
 	}
 	if _, err := p.Plan(t.Context(), request, echo, events); err != nil {
@@ -150,8 +150,8 @@ func TestProgressAndLog(t *testing.T) {
 	}
 	want := []string{
 		"1/2 half",
-		"level=WARN msg=late plugin=stranger target=ORDERS object=AMQAJRN receiver.name=AMQA000008 receiver.bytes=42",
-		`level=DEBUG msg="not wanted" plugin=stranger target=ORDERS`,
+		"level=WARN msg=late plugin=fake target=ORDERS object=AMQAJRN receiver.name=AMQA000008 receiver.bytes=42",
+		`level=DEBUG msg="not wanted" plugin=fake target=ORDERS`,
 		`2/2 all \x1b[2J`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -190,9 +190,9 @@ func TestInvalidQueriesAreRefused(t *testing.T) {
 		return mq.Answer{}, nil
 	})
 	for behaviour, reason := range map[string]string{
-		"question in CL":         "does not declare the query language CL",
-		"change as a question":   "a change command is not allowed as a query",
-		"nonsense as a question": "please",
+		"query in CL":         "does not declare the query language CL",
+		"change as a query":   "a change command is not allowed as a query",
+		"nonsense as a query": "please",
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			t.Parallel()

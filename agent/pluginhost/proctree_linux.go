@@ -44,21 +44,21 @@ var allTrees struct {
 
 // newProcessTree registers an empty tree. The caller must call release.
 func newProcessTree(m marker) *processTree {
-	f := &processTree{marker: m, known: make(map[int]uint64)}
+	t := &processTree{marker: m, known: make(map[int]uint64)}
 	allTrees.mu.Lock()
 	defer allTrees.mu.Unlock()
 	if len(allTrees.trees) == 0 {
 		subreaper.enable()
 	}
-	allTrees.trees = append(allTrees.trees, f)
-	return f
+	allTrees.trees = append(allTrees.trees, t)
+	return t
 }
 
 // release unregisters the tree, whose processes should all have exited.
-func (f *processTree) release() {
+func (t *processTree) release() {
 	allTrees.mu.Lock()
 	defer allTrees.mu.Unlock()
-	allTrees.trees = slices.DeleteFunc(allTrees.trees, func(other *processTree) bool { return other == f })
+	allTrees.trees = slices.DeleteFunc(allTrees.trees, func(other *processTree) bool { return other == t })
 	if len(allTrees.trees) == 0 {
 		subreaper.disable()
 	}
@@ -66,18 +66,18 @@ func (f *processTree) release() {
 
 // launch calls start, which returns the leader's PID. It counts launches so that a scan
 // does not mistake a newly forked process for an orphan.
-func (f *processTree) launch(pipes []*os.File, start func() (pid int, err error)) error {
+func (t *processTree) launch(pipes []*os.File, start func() (pid int, err error)) error {
 	allTrees.mu.Lock()
 	allTrees.launches++
 	allTrees.launching++
 	allTrees.mu.Unlock()
 	pid, err := start()
-	f.mu.Lock()
-	if f.leader = pid; err == nil {
-		f.leaderAlive = true
-		f.pipes = pipeNames(pipes)
+	t.mu.Lock()
+	if t.leader = pid; err == nil {
+		t.leaderAlive = true
+		t.pipes = pipeNames(pipes)
 	}
-	f.mu.Unlock()
+	t.mu.Unlock()
 	allTrees.mu.Lock()
 	allTrees.launching--
 	allTrees.mu.Unlock()
@@ -86,12 +86,12 @@ func (f *processTree) launch(pipes []*os.File, start func() (pid int, err error)
 
 // leaderExited must be called before the leader is reaped, since its PID can then be
 // reused.
-func (f *processTree) leaderExited() {
+func (t *processTree) leaderExited() {
 	allTrees.scanMu.Lock()
 	defer allTrees.scanMu.Unlock()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.leaderAlive = false
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.leaderAlive = false
 }
 
 // treesSnapshot is a snapshot of allTrees.
@@ -105,21 +105,21 @@ type treesSnapshot struct {
 func snapshotTrees() treesSnapshot {
 	allTrees.mu.Lock()
 	defer allTrees.mu.Unlock()
-	c := treesSnapshot{map[int]*processTree{}, map[string]*processTree{}, allTrees.launches, allTrees.launching == 0}
-	for _, f := range allTrees.trees {
-		f.mu.Lock()
-		if f.leader != 0 {
-			c.leaders[f.leader] = f
+	snapshot := treesSnapshot{map[int]*processTree{}, map[string]*processTree{}, allTrees.launches, allTrees.launching == 0}
+	for _, t := range allTrees.trees {
+		t.mu.Lock()
+		if t.leader != 0 {
+			snapshot.leaders[t.leader] = t
 		}
-		f.mu.Unlock()
-		c.markers[f.marker.dir] = f
+		t.mu.Unlock()
+		snapshot.markers[t.marker.dir] = t
 	}
-	return c
+	return snapshot
 }
 
 // scan returns the members of the tree, other than the leader, that are running or cannot
 // be reaped yet. It also reaps zombies that this process has adopted.
-func (f *processTree) scan() []proc {
+func (t *processTree) scan() []proc {
 	allTrees.scanMu.Lock()
 	defer allTrees.scanMu.Unlock()
 	self, err := readProc(os.Getpid())
@@ -131,7 +131,7 @@ func (f *processTree) scan() []proc {
 	now := snapshotTrees()
 	now.stable = before.stable && now.launches == before.launches
 	var roots []int
-	if leader := f.leaderPID(); leader != 0 {
+	if leader := t.leaderPID(); leader != 0 {
 		roots = append(roots, leader)
 	}
 	var found []proc
@@ -142,7 +142,7 @@ func (f *processTree) scan() []proc {
 		case child.parent != self.pid:
 		case child.session == self.session && !child.zombie: // for example a command run by another package
 		case child.zombie && (!now.stable || !isAdopted(child, self) || reap(pid)):
-		case f.owns(child, now):
+		case t.owns(child, now):
 			found, roots = append(found, child), append(roots, pid)
 		}
 	}
@@ -151,7 +151,7 @@ func (f *processTree) scan() []proc {
 			found = append(found, p)
 		}
 	}
-	f.remember(found)
+	t.remember(found)
 	return found
 }
 
@@ -163,11 +163,11 @@ func isAdopted(child, self proc) bool {
 }
 
 // owns reports whether an adopted process belongs to the tree.
-func (f *processTree) owns(child proc, now treesSnapshot) bool {
-	f.mu.Lock()
-	start, known := f.known[child.pid]
-	leader, pipes := f.leader, f.pipes
-	f.mu.Unlock()
+func (t *processTree) owns(child proc, now treesSnapshot) bool {
+	t.mu.Lock()
+	start, known := t.known[child.pid]
+	leader, pipes := t.leader, t.pipes
+	t.mu.Unlock()
 	if known && start == child.start || leader != 0 && child.session == leader {
 		return true
 	}
@@ -178,43 +178,43 @@ func (f *processTree) owns(child proc, now treesSnapshot) bool {
 	case err != nil:
 		return false
 	case m.dir != "":
-		return m.dir == f.marker.dir || m.host == f.marker.host && now.markers[m.dir] == nil
+		return m.dir == t.marker.dir || m.host == t.marker.host && now.markers[m.dir] == nil
 	}
 	// A newly forked process holds all of the host's descriptors and has no marker yet.
 	return now.stable && (holdsPipe(child.pid, pipes) || !procgroup.Used() && subreaper.cameFromPlugin(child))
 }
 
 // remember records the members found and forgets those that have exited.
-func (f *processTree) remember(found []proc) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (t *processTree) remember(found []proc) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for _, p := range found {
-		f.known[p.pid] = p.start
+		t.known[p.pid] = p.start
 	}
-	for pid, start := range f.known {
+	for pid, start := range t.known {
 		if p, err := readProc(pid); err != nil || p.start != start {
-			delete(f.known, pid)
+			delete(t.known, pid)
 		}
 	}
 }
 
 // leaderPID returns the leader's PID, or 0 if it is not running.
-func (f *processTree) leaderPID() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if !f.leaderAlive {
+func (t *processTree) leaderPID() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.leaderAlive {
 		return 0
 	}
-	return f.leader
+	return t.leader
 }
 
 // residentBytes returns the total resident memory of the tree.
-func (f *processTree) residentBytes() int64 {
+func (t *processTree) residentBytes() int64 {
 	var sum int64
-	if leader := f.leaderPID(); leader != 0 {
+	if leader := t.leaderPID(); leader != 0 {
 		sum = residentBytes(leader)
 	}
-	for _, p := range f.scan() {
+	for _, p := range t.scan() {
 		sum += residentBytes(p.pid)
 	}
 	return sum
@@ -222,10 +222,10 @@ func (f *processTree) residentBytes() int64 {
 
 // killDescendants kills all members except the leader, until two consecutive scans find
 // none. It fails after timeout if a process does not exit or new ones keep appearing.
-func (f *processTree) killDescendants(timeout time.Duration) error {
+func (t *processTree) killDescendants(timeout time.Duration) error {
 	deadline := time.Now().Add(timeout)
 	for emptyScans := 0; emptyScans < 2; {
-		remaining := f.scan()
+		remaining := t.scan()
 		if len(remaining) == 0 {
 			emptyScans++
 			continue
@@ -271,33 +271,33 @@ type subreaperState struct {
 	priorChildren map[int]uint64 // start times, by PID, of children that predate the plugins
 }
 
-func (a *subreaperState) enable() {
+func (s *subreaperState) enable() {
 	var enabled int
 	if unix.Prctl(unix.PR_GET_CHILD_SUBREAPER, uintptr(unsafe.Pointer(&enabled)), 0, 0, 0) == nil {
-		a.wasEnabled = enabled != 0
+		s.wasEnabled = enabled != 0
 	}
-	a.priorChildren = make(map[int]uint64)
+	s.priorChildren = make(map[int]uint64)
 	for _, pid := range children(os.Getpid()) {
 		if p, err := readProc(pid); err == nil {
-			a.priorChildren[pid] = p.start
+			s.priorChildren[pid] = p.start
 		}
 	}
-	if !a.wasEnabled {
+	if !s.wasEnabled {
 		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // fails before Linux 3.4; see docs/limits.md
 	}
 }
 
-func (a *subreaperState) disable() {
-	if !a.wasEnabled {
+func (s *subreaperState) disable() {
+	if !s.wasEnabled {
 		_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 0, 0, 0, 0)
 	}
 }
 
 // cameFromPlugin reports whether an adopted child can only have come from a plugin. This
 // is never certain for PID 1, which adopts every orphan in its container.
-func (a *subreaperState) cameFromPlugin(child proc) bool {
-	start, existed := a.priorChildren[child.pid]
-	return os.Getpid() != 1 && !a.wasEnabled && !(existed && start == child.start)
+func (s *subreaperState) cameFromPlugin(child proc) bool {
+	start, existed := s.priorChildren[child.pid]
+	return os.Getpid() != 1 && !s.wasEnabled && !(existed && start == child.start)
 }
 
 // reap reaps an exited child. It returns false while some of the child's threads are

@@ -20,6 +20,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
+// Protocol is the plugin protocol version that this host supports.
+const Protocol = serve.ProtocolVersion
+
 // windowSize is the flow-control window of one stream in bytes.
 const windowSize = 4 * wire.PartSize
 

@@ -10,22 +10,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-func checkActions(e *checkRun) {
-	if !e.requireRequests() {
+func checkActions(run *checkRun) {
+	if !run.requireRequests() {
 		return
 	}
 	count := 0
-	e.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
+	run.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
 		count += len(plan.Actions)
-		for _, problem := range actionProblems(e.description, request, plan.Actions) {
-			e.failf("%s: %s", label(request), problem)
+		for _, problem := range actionProblems(run.description, request, plan.Actions) {
+			run.failf("%s: %s", label(request), problem)
 		}
 	})
-	if count == 0 && len(e.problems) == 0 {
-		e.skipf("no plan had an action")
+	if count == 0 && len(run.problems) == 0 {
+		run.skipf("no plan had an action")
 		return
 	}
-	e.skipWithoutTranscript()
+	run.skipWithoutTranscript()
 }
 
 // actionProblems validates actions as a run does before it executes any.
@@ -103,56 +103,56 @@ func inTarget(target mq.Target, manager string) bool {
 
 // unplannedAction returns an action that no plugin would plan: it has no command and
 // names nothing that exists.
-func (e *checkRun) unplannedAction(kind plugins.Kind) plugins.Action {
+func (run *checkRun) unplannedAction(kind plugins.Kind) plugins.Action {
 	action := plugins.Action{
 		ID: "never-planned", Kind: kind, QueueManager: "QM1", Object: "/no/such/object",
 		Items: []string{"no-such-item"}, Reason: "Sent by a conformance check.",
 	}
-	if len(e.requests) > 0 {
-		action.QueueManager = e.requests[0].Target.Name
+	if len(run.requests) > 0 {
+		action.QueueManager = run.requests[0].Target.Name
 	}
 	return action
 }
 
-func checkConfirm(e *checkRun) {
-	if !e.confirms {
-		e.skipf("the plugin does not implement Confirm")
+func checkConfirm(run *checkRun) {
+	if !run.confirms {
+		run.skipf("the plugin does not implement Confirm")
 		return
 	}
-	e.withPlugin(StartOptions{}, func(instance Running) {
-		for _, kind := range e.description.Actions {
-			ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
-			result, err := instance.Confirm(ctx, e.unplannedAction(kind), e.querier(), Events{})
+	run.withPlugin(StartOptions{}, func(instance Running) {
+		for _, kind := range run.description.Actions {
+			ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+			result, err := instance.Confirm(ctx, run.unplannedAction(kind), run.querier(), Events{})
 			cancel()
-			e.expectNotDone(instance, fmt.Sprintf("an unplanned %s action", kind), result, err)
+			run.expectNotDone(instance, fmt.Sprintf("an unplanned %s action", kind), result, err)
 		}
 	})
 }
 
-func checkPerform(e *checkRun) {
-	if !e.performs {
-		e.skipf("the plugin does not implement Perform")
+func checkPerform(run *checkRun) {
+	if !run.performs {
+		run.skipf("the plugin does not implement Perform")
 		return
 	}
-	e.withPlugin(StartOptions{}, func(instance Running) {
-		ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
+	run.withPlugin(StartOptions{}, func(instance Running) {
+		ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
 		defer cancel()
 		do := func(_ context.Context, c plugins.Command) (mq.Answer, error) {
-			e.failf("the plugin sends %q", c.Text)
+			run.failf("the plugin sends %q", c.Text)
 			return mq.Answer{}, &mq.NotAnswered{Question: mq.Question{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}}
 		}
-		result, err := instance.Perform(ctx, e.unplannedAction(plugins.KindCustom), e.querier(), do, Events{})
-		e.expectNotDone(instance, "an unplanned custom action", result, err)
+		result, err := instance.Perform(ctx, run.unplannedAction(plugins.KindCustom), run.querier(), do, Events{})
+		run.expectNotDone(instance, "an unplanned custom action", result, err)
 	})
 }
 
 // expectNotDone requires an error, or the state failed or unknown, for an unplanned
 // action.
-func (e *checkRun) expectNotDone(instance Running, scenario string, result plugins.Result, err error) {
-	if bad := crashReason(instance, err); bad != "" {
-		e.failf("%s: %s", scenario, bad)
+func (run *checkRun) expectNotDone(instance Running, scenario string, result plugins.Result, err error) {
+	if reason := crashReason(instance, err); reason != "" {
+		run.failf("%s: %s", scenario, reason)
 	}
 	if err == nil && result.State != plugins.Failed && result.State != plugins.Unknown {
-		e.failf("%s is %s; expected an error, or the state failed or unknown", scenario, result.State)
+		run.failf("%s is %s; expected an error, or the state failed or unknown", scenario, result.State)
 	}
 }

@@ -14,42 +14,42 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-func checkStart(e *checkRun) {
-	e.withPlugin(StartOptions{}, func(instance Running) {
-		e.suite.description, e.suite.started = instance.Describe(), true
-		e.suite.confirms, e.suite.performs = instance.Confirms(), instance.Performs()
-		e.suite.requests, e.suite.noRequestsReason = e.buildRequests()
+func checkStart(run *checkRun) {
+	run.withPlugin(StartOptions{}, func(instance Running) {
+		run.suite.description, run.suite.started = instance.Describe(), true
+		run.suite.confirms, run.suite.performs = instance.Confirms(), instance.Performs()
+		run.suite.requests, run.suite.noRequestsReason = run.buildRequests()
 	})
 }
 
 var settingNamePattern = regexp.MustCompile(`^[a-z][a-z0-9_]{0,63}$`)
 
-func checkDescription(e *checkRun) {
-	d := e.description
+func checkDescription(run *checkRun) {
+	d := run.description
 	if problem := plugins.CheckName(d.Name); problem != "" {
-		e.failf("name: %s", problem)
+		run.failf("name: %s", problem)
 	}
-	if slices.Contains(e.options.Taken, d.Name) {
-		e.failf("the name %q is reserved for a built-in plugin", d.Name)
+	if slices.Contains(run.options.Taken, d.Name) {
+		run.failf("the name %q is reserved for a built-in plugin", d.Name)
 	}
 	if problem := plugins.CheckVersion(d.Version); problem != "" {
-		e.failf("version: %s", problem)
+		run.failf("version: %s", problem)
 	}
 	if problem := sentenceProblem(d.Doc); problem != "" {
-		e.failf("Description.Doc: %s", problem)
+		run.failf("Description.Doc: %s", problem)
 	}
 	if len(d.Platforms) == 0 {
-		e.failf("no platform is declared, so no target matches")
+		run.failf("no platform is declared, so no target matches")
 	}
-	checkList(e, "platform", d.Platforms, func(p mq.Platform) bool {
+	checkList(run, "platform", d.Platforms, func(p mq.Platform) bool {
 		parsed, err := mq.ParsePlatform(string(p))
 		return err == nil && parsed == p
 	})
-	checkList(e, "language", d.Languages, mq.Language.Known)
-	checkList(e, "action", d.Actions, func(k plugins.Kind) bool { return slices.Contains(knownKinds, k) })
+	checkList(run, "language", d.Languages, mq.Language.Known)
+	checkList(run, "action", d.Actions, func(k plugins.Kind) bool { return slices.Contains(knownKinds, k) })
 	custom := slices.Contains(d.Actions, plugins.KindCustom)
-	if custom != e.performs {
-		e.failf("custom actions and Perform require each other (declares custom actions: %t, implements Perform: %t)", custom, e.performs)
+	if custom != run.performs {
+		run.failf("custom actions and Perform require each other (declares custom actions: %t, implements Perform: %t)", custom, run.performs)
 	}
 }
 
@@ -58,13 +58,13 @@ var knownKinds = []plugins.Kind{
 }
 
 // checkList reports unknown and duplicate values in a list of the description.
-func checkList[T ~string](e *checkRun, description string, list []T, known func(T) bool) {
+func checkList[T ~string](run *checkRun, description string, list []T, known func(T) bool) {
 	for i, s := range list {
 		if !known(s) {
-			e.failf("%s %q is unknown", description, s)
+			run.failf("%s %q is unknown", description, s)
 		}
 		if slices.Contains(list[:i], s) {
-			e.failf("%s %q is listed twice", description, s)
+			run.failf("%s %q is listed twice", description, s)
 		}
 	}
 }
@@ -82,27 +82,27 @@ func sentenceProblem(text string) string {
 	return ""
 }
 
-func checkSchema(e *checkRun) {
-	s := e.description.Schema
+func checkSchema(run *checkRun) {
+	s := run.description.Schema
 	if len(s.Fields) == 0 {
-		e.skipf("the plugin has no settings")
+		run.skipf("the plugin has no settings")
 		return
 	}
 	if problem := sentenceProblem(s.Doc); problem != "" {
-		e.failf("Schema.Doc: %s", problem)
+		run.failf("Schema.Doc: %s", problem)
 	}
 	for i, f := range s.Fields {
 		if !settingNamePattern.MatchString(f.Name) {
-			e.failf("setting %q: a name must start with a letter and contain only lower-case letters, digits and underscores", f.Name)
+			run.failf("setting %q: a name must start with a letter and contain only lower-case letters, digits and underscores", f.Name)
 		}
 		if slices.ContainsFunc(s.Fields[:i], func(g schema.Field) bool { return g.Name == f.Name }) {
-			e.failf("setting %s is declared twice", f.Name)
+			run.failf("setting %s is declared twice", f.Name)
 		}
 		if problem := sentenceProblem(f.Doc); problem != "" {
-			e.failf("setting %s: Doc: %s", f.Name, problem)
+			run.failf("setting %s: Doc: %s", f.Name, problem)
 		}
 		for _, problem := range fieldProblems(f) {
-			e.failf("setting %s: %s", f.Name, problem)
+			run.failf("setting %s: %s", f.Name, problem)
 		}
 	}
 }
@@ -157,7 +157,7 @@ func zeroValue(kind schema.Kind) (any, bool) {
 
 // invalidValues returns values that a setting must reject, keyed by description.
 func invalidValues(f schema.Field) map[string]any {
-	bad := map[string]any{"a value of another type": "no such thing"}
+	invalid := map[string]any{"a value of another type": "no such thing"}
 	number := func(n int64) any {
 		if f.Kind == schema.Duration {
 			return time.Duration(n)
@@ -166,29 +166,29 @@ func invalidValues(f schema.Field) map[string]any {
 	}
 	switch f.Kind {
 	case schema.String:
-		bad["a value of another type"] = true
+		invalid["a value of another type"] = true
 		if len(f.OneOf) > 0 {
-			bad["a value that is not in OneOf"] = "no-such-word"
+			invalid["a value that is not in OneOf"] = "no-such-word"
 		}
 	case schema.Strings:
 		if len(f.OneOf) > 0 {
-			bad["a value that is not in OneOf"] = []string{"no-such-word"}
+			invalid["a value that is not in OneOf"] = []string{"no-such-word"}
 		}
 	case schema.Int, schema.Size, schema.Duration:
 		if f.Min == 0 && f.Max == 0 {
 			break
 		}
 		if f.Max < math.MaxInt64 {
-			bad["a value above its bounds"] = number(f.Max + 1)
+			invalid["a value above its bounds"] = number(f.Max + 1)
 		}
 		if f.Min > math.MinInt64 {
-			bad["a value below its bounds"] = number(f.Min - 1)
+			invalid["a value below its bounds"] = number(f.Min - 1)
 		}
 	}
 	if f.Required {
-		bad["omitting the required value"] = nil
+		invalid["omitting the required value"] = nil
 	}
-	return bad
+	return invalid
 }
 
 // mentions reports whether text contains the name of a setting.

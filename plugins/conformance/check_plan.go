@@ -19,11 +19,11 @@ import (
 )
 
 // querier returns a new player of the transcript, or noResponses.
-func (e *checkRun) querier() mq.Asker {
-	if e.options.Transcript == nil {
+func (run *checkRun) querier() mq.Asker {
+	if run.options.Transcript == nil {
 		return noResponses
 	}
-	return e.options.Transcript.Player()
+	return run.options.Transcript.Player()
 }
 
 // querierFunc adapts a function to mq.Querier.
@@ -38,8 +38,8 @@ var noResponses = querierFunc(func(_ context.Context, q mq.Question) (mq.Answer,
 })
 
 // plan calls Plan with the call timeout.
-func (e *checkRun) plan(instance Running, request plugins.Request, querier mq.Asker) (plugins.Plan, error) {
-	ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
+func (run *checkRun) plan(instance Running, request plugins.Request, querier mq.Asker) (plugins.Plan, error) {
+	ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
 	defer cancel()
 	return instance.Plan(ctx, request, querier, Events{})
 }
@@ -68,10 +68,10 @@ func label(r plugins.Request) string {
 }
 
 // forEachPlan plans each request and calls visit with the outcome.
-func (e *checkRun) forEachPlan(visit func(plugins.Request, plugins.Plan, error)) {
-	e.withPlugin(StartOptions{}, func(instance Running) {
-		for _, request := range e.requests {
-			plan, err := e.plan(instance, request, e.querier())
+func (run *checkRun) forEachPlan(visit func(plugins.Request, plugins.Plan, error)) {
+	run.withPlugin(StartOptions{}, func(instance Running) {
+		for _, request := range run.requests {
+			plan, err := run.plan(instance, request, run.querier())
 			visit(request, plan, err)
 			if crashReason(instance, err) != "" {
 				return // repeating a timeout would be slow
@@ -80,17 +80,17 @@ func (e *checkRun) forEachPlan(visit func(plugins.Request, plugins.Plan, error))
 	})
 }
 
-func checkPlan(e *checkRun) {
-	if !e.requireRequests() {
+func checkPlan(run *checkRun) {
+	if !run.requireRequests() {
 		return
 	}
-	if e.options.Transcript == nil {
-		e.skipf("there is no transcript to plan on")
+	if run.options.Transcript == nil {
+		run.skipf("there is no transcript to plan on")
 		return
 	}
-	e.forEachPlan(func(request plugins.Request, _ plugins.Plan, err error) {
+	run.forEachPlan(func(request plugins.Request, _ plugins.Plan, err error) {
 		if err != nil {
-			e.failf("%s: %v", label(request), err)
+			run.failf("%s: %v", label(request), err)
 		}
 	})
 }
@@ -104,30 +104,30 @@ const (
 	concurrentPlans = 4
 )
 
-func checkDeterminism(e *checkRun) {
-	if !e.requireRequests() {
+func checkDeterminism(run *checkRun) {
+	if !run.requireRequests() {
 		return
 	}
-	first := make([]encodedPlan, len(e.requests))
+	first := make([]encodedPlan, len(run.requests))
 	for range processes {
-		ok := e.withPlugin(StartOptions{}, func(instance Running) {
-			for range cmp.Or(e.options.Rounds, totalRounds/processes) {
-				for i, request := range e.requests {
-					if e.compareRound(instance, request, &first[i]); len(e.problems) > 0 {
+		ok := run.withPlugin(StartOptions{}, func(instance Running) {
+			for range cmp.Or(run.options.Rounds, totalRounds/processes) {
+				for i, request := range run.requests {
+					if run.compareRound(instance, request, &first[i]); len(run.problems) > 0 {
 						return
 					}
 				}
 			}
 		})
-		if !ok || len(e.problems) > 0 {
+		if !ok || len(run.problems) > 0 {
 			return
 		}
 	}
 	if i := slices.IndexFunc(first, func(m encodedPlan) bool { return m.err == nil }); i < 0 {
-		e.skipf("no plan succeeded: %v", first[0].err)
+		run.skipf("no plan succeeded: %v", first[0].err)
 		return
 	}
-	e.skipWithoutTranscript()
+	run.skipWithoutTranscript()
 }
 
 // canonical encodes a plan as JSON, which sorts map keys.
@@ -141,28 +141,28 @@ type encodedPlan struct {
 
 // compareRound plans a request several times and compares each plan with the first. Error
 // messages need not be deterministic and are not compared.
-func (e *checkRun) compareRound(instance Running, request plugins.Request, first *encodedPlan) {
-	for _, plan := range e.planConcurrently(instance, request) {
+func (run *checkRun) compareRound(instance Running, request plugins.Request, first *encodedPlan) {
+	for _, plan := range run.planConcurrently(instance, request) {
 		if first.text == nil && first.err == nil {
 			*first = plan
 		}
 		switch {
 		case (first.err == nil) != (plan.err == nil):
-			e.failf("%s: planning fails intermittently: %v", label(request), cmp.Or(first.err, plan.err))
+			run.failf("%s: planning fails intermittently: %v", label(request), cmp.Or(first.err, plan.err))
 			return
 		case !bytes.Equal(first.text, plan.text):
-			e.failf("%s: the plan differs when repeated: %s", label(request), firstDifference(first.text, plan.text))
+			run.failf("%s: the plan differs when repeated: %s", label(request), firstDifference(first.text, plan.text))
 			return
 		}
 	}
 }
 
-func (e *checkRun) planConcurrently(instance Running, request plugins.Request) []encodedPlan {
+func (run *checkRun) planConcurrently(instance Running, request plugins.Request) []encodedPlan {
 	list := make([]encodedPlan, concurrentPlans)
 	var group sync.WaitGroup
 	for i := range list {
 		group.Go(func() {
-			plan, err := e.plan(instance, request, e.querier())
+			plan, err := run.plan(instance, request, run.querier())
 			if err == nil {
 				list[i].text, err = canonical(plan)
 			}
@@ -187,36 +187,36 @@ func firstDifference(first, second []byte) string {
 // findingCodePattern matches finding codes, which alerts and tickets use as keys.
 var findingCodePattern = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
-func checkFindings(e *checkRun) {
-	if !e.requireRequests() {
+func checkFindings(run *checkRun) {
+	if !run.requireRequests() {
 		return
 	}
 	count := 0
-	e.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
+	run.forEachPlan(func(request plugins.Request, plan plugins.Plan, _ error) {
 		for _, f := range allFindings(plan) {
 			count++
 			if !findingCodePattern.MatchString(string(f.Code)) {
-				e.failf("%s: finding code %q must be lower-case words joined by hyphens, such as queue-filling", label(request), f.Code)
+				run.failf("%s: finding code %q must be lower-case words joined by hyphens, such as queue-filling", label(request), f.Code)
 			}
 			if f.Severity > finding.Critical {
-				e.failf("%s: finding %s has invalid severity %d", label(request), f.Code, f.Severity)
+				run.failf("%s: finding %s has invalid severity %d", label(request), f.Code, f.Severity)
 			}
 			if strings.TrimSpace(f.Text) == "" || strings.ContainsAny(f.Text, "\r\n") {
-				e.failf("%s: finding %s has text %q; it must be one non-empty line", label(request), f.Code, f.Text)
+				run.failf("%s: finding %s has text %q; it must be one non-empty line", label(request), f.Code, f.Text)
 			}
 		}
 		for _, o := range plan.Objects {
 			count++
 			if o.Kind == "" || o.Name == "" {
-				e.failf("%s: an object needs a kind and a name, but has %q and %q", label(request), o.Kind, o.Name)
+				run.failf("%s: an object needs a kind and a name, but has %q and %q", label(request), o.Kind, o.Name)
 			}
 		}
 	})
-	if count == 0 && len(e.problems) == 0 {
-		e.skipf("no plan had a finding or an object")
+	if count == 0 && len(run.problems) == 0 {
+		run.skipf("no plan had a finding or an object")
 		return
 	}
-	e.skipWithoutTranscript()
+	run.skipWithoutTranscript()
 }
 
 func allFindings(plan plugins.Plan) []finding.Finding {

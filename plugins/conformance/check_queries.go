@@ -20,53 +20,53 @@ type queryRecorder struct {
 	refused []*mq.Refused
 }
 
-func (l *queryRecorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	l.mu.Lock()
-	l.queries = append(l.queries, q)
-	l.mu.Unlock()
-	return l.querier.Ask(ctx, q)
+func (r *queryRecorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	r.mu.Lock()
+	r.queries = append(r.queries, q)
+	r.mu.Unlock()
+	return r.querier.Ask(ctx, q)
 }
 
-func (l *queryRecorder) Refused(r *mq.Refused) {
-	l.mu.Lock()
-	l.refused = append(l.refused, r)
-	l.mu.Unlock()
+func (r *queryRecorder) Refused(refused *mq.Refused) {
+	r.mu.Lock()
+	r.refused = append(r.refused, refused)
+	r.mu.Unlock()
 }
 
 // recorded returns copies, because a query may still be running after its call has
 // returned.
-func (l *queryRecorder) recorded() ([]mq.Question, []*mq.Refused) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Clone(l.queries), slices.Clone(l.refused)
+func (r *queryRecorder) recorded() ([]mq.Question, []*mq.Refused) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.queries), slices.Clone(r.refused)
 }
 
-func checkQueries(e *checkRun) {
-	if !e.requireRequests() {
+func checkQueries(run *checkRun) {
+	if !run.requireRequests() {
 		return
 	}
 	count := 0
-	e.withPlugin(StartOptions{}, func(instance Running) {
-		for _, request := range e.requests {
-			l := &queryRecorder{querier: e.querier()}
-			_, _ = e.plan(instance, request, l) // other checks cover the result
-			queries, refused := l.recorded()
+	run.withPlugin(StartOptions{}, func(instance Running) {
+		for _, request := range run.requests {
+			recorder := &queryRecorder{querier: run.querier()}
+			_, _ = run.plan(instance, request, recorder) // other checks cover the result
+			queries, refused := recorder.recorded()
 			count += len(queries) + len(refused)
 			for _, r := range refused {
-				e.failf("%s: %v", label(request), r)
+				run.failf("%s: %v", label(request), r)
 			}
 			for _, q := range queries {
-				if reason := refusalReason(e.description, q); reason != "" {
-					e.failf("%s: %s: %s", label(request), q, reason)
+				if reason := refusalReason(run.description, q); reason != "" {
+					run.failf("%s: %s: %s", label(request), q, reason)
 				}
 			}
 		}
 	})
-	if count == 0 && len(e.problems) == 0 {
-		e.skipf("the plugin sent no query")
+	if count == 0 && len(run.problems) == 0 {
+		run.skipf("the plugin sent no query")
 		return
 	}
-	e.skipWithoutTranscript()
+	run.skipWithoutTranscript()
 }
 
 // queryFailures are the ways in which a query can fail.
@@ -81,76 +81,76 @@ var queryFailures = map[string]func(mq.Question) error{
 	"timed out": func(q mq.Question) error { return &mq.TimedOut{Question: q, After: time.Minute} },
 }
 
-func checkAllQueriesFail(e *checkRun) {
-	if !e.requireRequests() {
+func checkAllQueriesFail(run *checkRun) {
+	if !run.requireRequests() {
 		return
 	}
 	sendsQueries := false
 	for _, name := range slices.Sorted(maps.Keys(queryFailures)) {
-		e.withPlugin(StartOptions{}, func(instance Running) {
-			for _, request := range e.requests {
-				l := &queryRecorder{querier: querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
+		run.withPlugin(StartOptions{}, func(instance Running) {
+			for _, request := range run.requests {
+				recorder := &queryRecorder{querier: querierFunc(func(_ context.Context, q mq.Question) (mq.Answer, error) {
 					return mq.Answer{}, queryFailures[name](q)
 				})}
-				plan, err := e.plan(instance, request, l)
-				queries, _ := l.recorded()
+				plan, err := run.plan(instance, request, recorder)
+				queries, _ := recorder.recorded()
 				sendsQueries = sendsQueries || len(queries) > 0
 				scenario := label(request) + ", every query " + name
-				if bad := crashReason(instance, err); bad != "" {
-					e.failf("%s: %s", scenario, bad)
+				if reason := crashReason(instance, err); reason != "" {
+					run.failf("%s: %s", scenario, reason)
 					return // repeating a timeout would be slow
 				}
 				if err == nil && len(queries) > 0 {
-					e.expectSafePlan(scenario, plan)
+					run.expectSafePlan(scenario, plan)
 				}
 			}
 		})
 	}
-	if !sendsQueries && len(e.problems) == 0 {
-		e.skipf("the plugin sent no query")
+	if !sendsQueries && len(run.problems) == 0 {
+		run.skipf("the plugin sent no query")
 	}
 }
 
 // expectSafePlan checks a plan for which every query failed.
-func (e *checkRun) expectSafePlan(scenario string, plan plugins.Plan) {
+func (run *checkRun) expectSafePlan(scenario string, plan plugins.Plan) {
 	for _, a := range plan.Actions {
 		if a.Kind != plugins.KindAlert {
-			e.failf("%s: the plugin plans %s %q (%s) without any data", scenario, a.Kind, a.ID, a.Object)
+			run.failf("%s: the plugin plans %s %q (%s) without any data", scenario, a.Kind, a.ID, a.Object)
 		}
 	}
 	if len(allFindings(plan)) == 0 {
-		e.failf("%s: the plan has neither an error nor a finding, so the report would look healthy", scenario)
+		run.failf("%s: the plan has neither an error nor a finding, so the report would look healthy", scenario)
 	}
 }
 
 // maxFailedQueries limits how many queries are failed one at a time.
 const maxFailedQueries = 50
 
-func checkOneQueryFails(e *checkRun) {
-	if !e.requireRequests() {
+func checkOneQueryFails(run *checkRun) {
+	if !run.requireRequests() {
 		return
 	}
 	count := 0
-	e.withPlugin(StartOptions{}, func(instance Running) {
-		for _, request := range e.requests {
-			l := &queryRecorder{querier: e.querier()}
-			_, _ = e.plan(instance, request, l) // other checks cover the result
-			queries, _ := l.recorded()
+	run.withPlugin(StartOptions{}, func(instance Running) {
+		for _, request := range run.requests {
+			recorder := &queryRecorder{querier: run.querier()}
+			_, _ = run.plan(instance, request, recorder) // other checks cover the result
+			queries, _ := recorder.recorded()
 			for _, q := range distinct(queries) {
 				count++
-				_, err := e.plan(instance, request, failOne(e.querier(), q))
-				if bad := crashReason(instance, err); bad != "" {
-					e.failf("%s, %s failed: %s", label(request), q, bad)
+				_, err := run.plan(instance, request, failOne(run.querier(), q))
+				if reason := crashReason(instance, err); reason != "" {
+					run.failf("%s, %s failed: %s", label(request), q, reason)
 					return // repeating a timeout would be slow
 				}
 			}
 		}
 	})
-	if count == 0 && len(e.problems) == 0 {
-		e.skipf("the plugin sent no query")
+	if count == 0 && len(run.problems) == 0 {
+		run.skipf("the plugin sent no query")
 		return
 	}
-	e.skipWithoutTranscript()
+	run.skipWithoutTranscript()
 }
 
 func distinct(queries []mq.Question) (list []mq.Question) {

@@ -60,70 +60,70 @@ func (c *interrupter) interruptTime() time.Time {
 }
 
 // queryCount returns the number of queries that planning request takes.
-func (e *checkRun) queryCount(request plugins.Request) int {
-	l := &queryRecorder{querier: e.querier()}
-	e.withPlugin(StartOptions{}, func(instance Running) { _, _ = e.plan(instance, request, l) })
-	queries, _ := l.recorded()
+func (run *checkRun) queryCount(request plugins.Request) int {
+	recorder := &queryRecorder{querier: run.querier()}
+	run.withPlugin(StartOptions{}, func(instance Running) { _, _ = run.plan(instance, request, recorder) })
+	queries, _ := recorder.recorded()
 	return len(queries)
 }
 
-func checkDeadline(e *checkRun) {
-	if !e.requireRequests() {
+func checkDeadline(run *checkRun) {
+	if !run.requireRequests() {
 		return
 	}
-	request := e.requests[0]
-	last := e.queryCount(request)
+	request := run.requests[0]
+	last := run.queryCount(request)
 	if last == 0 {
-		e.skipf("the plugin sent no query at which to cancel it")
+		run.skipf("the plugin sent no query at which to cancel it")
 		return
 	}
 	points := []interrupter{{at: 1}, {at: 1, after: true}, {at: last}, {at: last, after: true}}
 	for i := range points {
-		if e.cancelPlan(request, &points[i]); len(e.problems) > 0 {
+		if run.cancelPlan(request, &points[i]); len(run.problems) > 0 {
 			return
 		}
 	}
-	e.skipWithoutTranscript()
+	run.skipWithoutTranscript()
 }
 
 // cancelPlan cancels a plan at a query. The call can return while the plugin's code is
 // still running, so it also measures Stop, which waits for that code.
-func (e *checkRun) cancelPlan(request plugins.Request, c *interrupter) {
-	instance, err := e.subject.Start(e.ctx, StartOptions{})
+func (run *checkRun) cancelPlan(request plugins.Request, c *interrupter) {
+	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
-		e.failf("%v", err)
+		run.failf("%v", err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
+	ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
 	defer cancel()
-	c.querier, c.cancel, c.reached = e.querier(), cancel, make(chan struct{})
+	c.querier, c.cancel, c.reached = run.querier(), cancel, make(chan struct{})
 	_, err = instance.Plan(ctx, request, c, Events{})
 	cancelledAt := c.interruptTime()
 	where := map[bool]string{false: "at", true: "after"}[c.after]
 	if elapsed, late := exceedsStopTimeout(cancelledAt); late {
-		e.failf("cancelled %s query %d, the call returned after %s", where, c.at, elapsed)
+		run.failf("cancelled %s query %d, the call returned after %s", where, c.at, elapsed)
 	}
-	if bad := crashReason(instance, err); bad != "" && !errors.Is(err, context.DeadlineExceeded) {
-		e.failf("cancelled %s query %d: %s", where, c.at, bad)
+	if reason := crashReason(instance, err); reason != "" && !errors.Is(err, context.DeadlineExceeded) {
+		run.failf("cancelled %s query %d: %s", where, c.at, reason)
 	}
 	err = instance.Stop()
 	if elapsed, late := exceedsStopTimeout(cancelledAt); late || err != nil {
-		e.failf("cancelled %s query %d, the plugin was still running %s later", where, c.at, elapsed)
+		run.failf("cancelled %s query %d, the plugin was still running %s later", where, c.at, elapsed)
 	}
 }
 
-func checkStop(e *checkRun) {
-	e.expectPromptStop("while idle", func(Running) func() { return func() {} })
-	if len(e.requests) == 0 || len(e.problems) > 0 {
+func checkStop(run *checkRun) {
+	run.expectPromptStop("while idle", func(Running) func() { return func() {} })
+	if len(run.requests) == 0 || len(run.problems) > 0 {
 		return
 	}
-	e.expectPromptStop("in the middle of a plan", func(instance Running) func() {
-		ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
-		c := &interrupter{querier: e.querier(), at: 1, cancel: func() {}, reached: make(chan struct{})}
+	run.expectPromptStop("in the middle of a plan", func(instance Running) func() {
+		ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+		c := &interrupter{querier: run.querier(), at: 1, cancel: func() {}, reached: make(chan struct{})}
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			_, _ = instance.Plan(ctx, e.requests[0], c, Events{}) // expected to fail
+			_, _ = instance.Plan(ctx, run.requests[0], c, Events{}) // expected to fail
 		}()
 		select {
 		case <-c.reached:
@@ -137,10 +137,10 @@ func checkStop(e *checkRun) {
 }
 
 // expectPromptStop starts the plugin, calls begin and requires Stop to succeed in time.
-func (e *checkRun) expectPromptStop(when string, begin func(Running) (end func())) {
-	instance, err := e.subject.Start(e.ctx, StartOptions{})
+func (run *checkRun) expectPromptStop(when string, begin func(Running) (end func())) {
+	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
-		e.failf("%v", err)
+		run.failf("%v", err)
 		return
 	}
 	end := begin(instance)
@@ -150,9 +150,9 @@ func (e *checkRun) expectPromptStop(when string, begin func(Running) (end func()
 	end()
 	switch {
 	case err != nil:
-		e.failf("stopping the plugin %s: %v", when, err)
+		run.failf("stopping the plugin %s: %v", when, err)
 	case late:
-		e.failf("stopping the plugin %s took %s", when, elapsed)
+		run.failf("stopping the plugin %s took %s", when, elapsed)
 	}
 }
 

@@ -2,7 +2,7 @@ package conformance
 
 import "sync"
 
-func checkStdout(e *checkRun) {
+func checkStdout(run *checkRun) {
 	var mu sync.Mutex
 	var lines []string
 	options := StartOptions{Stdout: func(line string) {
@@ -10,43 +10,43 @@ func checkStdout(e *checkRun) {
 		defer mu.Unlock()
 		lines = append(lines, line)
 	}}
-	e.withPlugin(options, func(instance Running) {
-		for _, request := range e.requests {
-			_, _ = e.plan(instance, request, e.querier()) // other checks cover the result
+	run.withPlugin(options, func(instance Running) {
+		for _, request := range run.requests {
+			_, _ = run.plan(instance, request, run.querier()) // other checks cover the result
 		}
 	})
 	mu.Lock()
 	defer mu.Unlock()
 	for _, line := range lines {
-		e.failf("the plugin prints %q", line)
+		run.failf("the plugin prints %q", line)
 	}
 }
 
-func checkTree(e *checkRun) {
-	if e.options.Tree == "" {
-		e.skipf("no directory was given")
+func checkTree(run *checkRun) {
+	if run.options.Tree == "" {
+		run.skipf("no directory was given")
 		return
 	}
-	if !e.requireRequests() {
+	if !run.requireRequests() {
 		return
 	}
-	before, err := ReadTree(e.options.Tree)
+	before, err := ReadTree(run.options.Tree)
 	if err != nil {
-		e.failf("%v", err)
+		run.failf("%v", err)
 		return
 	}
-	e.withPlugin(StartOptions{}, func(instance Running) {
-		for _, request := range e.requests {
-			_, _ = e.plan(instance, request, e.querier()) // other checks cover the results
-			_, _ = e.plan(instance, request, noResponses)
+	run.withPlugin(StartOptions{}, func(instance Running) {
+		for _, request := range run.requests {
+			_, _ = run.plan(instance, request, run.querier()) // other checks cover the results
+			_, _ = run.plan(instance, request, noResponses)
 		}
 	})
-	after, err := ReadTree(e.options.Tree)
+	after, err := ReadTree(run.options.Tree)
 	if err != nil {
-		e.failf("%v", err)
+		run.failf("%v", err)
 		return
 	}
 	for _, line := range before.Diff(after) {
-		e.failf("%s", line)
+		run.failf("%s", line)
 	}
 }

@@ -133,17 +133,17 @@ type suite struct {
 }
 
 func (s *suite) runCheck(ctx context.Context, check Check) Verdict {
-	e := &checkRun{suite: s, ctx: ctx}
+	run := &checkRun{suite: s, ctx: ctx}
 	if check.Name != "start" && !s.started {
-		e.skipf("the plugin did not start")
+		run.skipf("the plugin did not start")
 	} else {
-		check.run(e)
+		check.run(run)
 	}
-	verdict := Verdict{Check: check.Name, State: Passed, Problems: e.problems, Why: e.skipReason}
+	verdict := Verdict{Check: check.Name, State: Passed, Problems: run.problems, Why: run.skipReason}
 	switch {
-	case len(e.problems) > 0:
+	case len(run.problems) > 0:
 		verdict.State, verdict.Why = Failed, ""
-	case e.skipReason != "":
+	case run.skipReason != "":
 		verdict.State = Skipped
 	}
 	return verdict
@@ -160,30 +160,30 @@ type checkRun struct {
 // maxProblems limits the problems reported for one check.
 const maxProblems = 20
 
-func (e *checkRun) failf(format string, args ...any) {
-	switch n := len(e.problems); {
+func (run *checkRun) failf(format string, args ...any) {
+	switch n := len(run.problems); {
 	case n < maxProblems:
-		e.problems = append(e.problems, fmt.Sprintf(format, args...))
+		run.problems = append(run.problems, fmt.Sprintf(format, args...))
 	case n == maxProblems:
-		e.problems = append(e.problems, "and more")
+		run.problems = append(run.problems, "and more")
 	}
 }
 
-func (e *checkRun) skipf(format string, args ...any) { e.skipReason = fmt.Sprintf(format, args...) }
+func (run *checkRun) skipf(format string, args ...any) { run.skipReason = fmt.Sprintf(format, args...) }
 
 // withPlugin starts the plugin, calls use and stops it. It reports whether the plugin
 // started.
-func (e *checkRun) withPlugin(options StartOptions, use func(Running)) bool {
-	ctx, cancel := context.WithTimeout(e.ctx, e.options.Limit)
-	instance, err := e.subject.Start(ctx, options)
+func (run *checkRun) withPlugin(options StartOptions, use func(Running)) bool {
+	ctx, cancel := context.WithTimeout(run.ctx, run.options.Limit)
+	instance, err := run.subject.Start(ctx, options)
 	cancel()
 	if err != nil {
-		e.failf("%v", err)
+		run.failf("%v", err)
 		return false
 	}
 	use(instance)
 	if err := instance.Stop(); err != nil {
-		e.failf("stopping the plugin: %v", err)
+		run.failf("stopping the plugin: %v", err)
 	}
 	return true
 }

@@ -113,7 +113,7 @@ func TestChecksThatNeedTranscript(t *testing.T) {
 		reasons map[string]string // by check; the default is noTranscript
 	}{
 		"fails without responses": {b.plugin, map[string]string{
-			"determinism": "no plan succeeded: not answered", "findings": "no plan had a finding", "actions": "no plan had an action",
+			"determinism": "no plan succeeded: no response", "findings": "no plan had a finding", "actions": "no plan had an action",
 		}},
 		"ignores query errors": {ignoresErrors, map[string]string{"findings": "no plan had a finding"}},
 	} {

@@ -31,16 +31,16 @@ type sample struct {
 
 func (s sample) Describe() plugins.Description {
 	d := plugins.Description{
-		Name: "sample", Version: "1.0.0", Doc: "Tells how deep queues are.",
+		Name: "sample", Version: "1.0.0", Doc: "Reports queue depths.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
 		Languages: []mq.Language{mq.MQSC},
 		Actions:   []plugins.Kind{plugins.KindAlert, plugins.KindCommand, plugins.KindCustom},
-		Schema: schema.Schema{Doc: "When a depth is a finding.", Fields: []schema.Field{
-			{Name: "percent", Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: "From which depth on."},
-			{Name: "tone", Kind: schema.String, Default: "soft", OneOf: []string{"soft", "loud"}, Doc: "How it is said."},
+		Schema: schema.Schema{Doc: "Depth thresholds.", Fields: []schema.Field{
+			{Name: "percent", Kind: schema.Int, Default: int64(80), Min: 1, Max: 100, Doc: "The depth threshold."},
+			{Name: "tone", Kind: schema.String, Default: "soft", OneOf: []string{"soft", "loud"}, Doc: "The tone of findings."},
 			{Name: "every", Kind: schema.Duration, Doc: "How often."},
 			{Name: "queues", Kind: schema.Strings, Doc: "Which queues."},
-			{Name: "quiet", Kind: schema.Bool, Doc: "Whether nothing is said."},
+			{Name: "quiet", Kind: schema.Bool, Doc: "Suppress findings."},
 		}},
 	}
 	if s.describe != nil {
@@ -213,7 +213,7 @@ func planFaults(tree string) []faultyPlugin {
 			<-ctx.Done()
 			return ctx.Err()
 		}), "deadline exceeded"},
-		{"plan", "undescribed action", withPlan(func(plan *plugins.Plan) { plan.Actions[0].Kind = plugins.KindDelete }), `of kind "delete"`},
+		{"plan", "undeclared action", withPlan(func(plan *plugins.Plan) { plan.Actions[0].Kind = plugins.KindDelete }), `has kind "delete"`},
 		{"determinism", "map of two", withPlan(func(plan *plugins.Plan) {
 			objects := map[string]plugins.Object{}
 			for _, o := range plan.Objects {
@@ -272,7 +272,7 @@ func queryFaults() []faultyPlugin {
 			plan.Actions = nil
 			return nil
 		}}, "would look healthy"},
-		{"no-answers", "panics", sample{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: not answered"},
+		{"no-answers", "panics", sample{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: no response"},
 		{"no-answers", "hangs", sample{onQueryError: func(error) error {
 			time.Sleep(700 * time.Millisecond)
 			return nil
@@ -287,8 +287,8 @@ func actionFaults() []faultyPlugin {
 	}
 	done := func(plugins.Action) (plugins.Result, error) { return plugins.Result{State: plugins.Done}, nil }
 	return []faultyPlugin{
-		{"actions", "no identifier", withAction(func(a *plugins.Action) { a.ID = "" }), "has no ID"},
-		{"actions", "identifier twice", withAction(func(a *plugins.Action) { a.ID = "1" }), "duplicate ID"},
+		{"actions", "no ID", withAction(func(a *plugins.Action) { a.ID = "" }), "has no ID"},
+		{"actions", "duplicate ID", withAction(func(a *plugins.Action) { a.ID = "1" }), "duplicate ID"},
 		{"actions", "later", withAction(func(a *plugins.Action) { a.After = []string{"3"} }), "not an earlier action"},
 		{"actions", "itself", withAction(func(a *plugins.Action) { a.After = []string{"2"} }), "not an earlier action"},
 		{"actions", "negative timeout", withAction(func(a *plugins.Action) { a.Within = -1 }), "is negative"},

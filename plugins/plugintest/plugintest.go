@@ -102,18 +102,20 @@ func Start(tb testing.TB, p plugins.Plugin) Plugin {
 
 // Plan calls the plugin's Plan. Queries go to querier, typically a transcript's Player.
 func (p Plugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker) Outcome {
-	return record(querier, func(w *recorder, o *Outcome) { o.Plan, o.Err = p.Running.Plan(ctx, request, w, w.events()) })
+	return record(querier, func(rec *recorder, o *Outcome) { o.Plan, o.Err = p.Running.Plan(ctx, request, rec, rec.events()) })
 }
 
 // Confirm calls the plugin's Confirm.
 func (p Plugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker) Outcome {
-	return record(querier, func(w *recorder, o *Outcome) { o.Result, o.Err = p.Running.Confirm(ctx, action, w, w.events()) })
+	return record(querier, func(rec *recorder, o *Outcome) { o.Result, o.Err = p.Running.Confirm(ctx, action, rec, rec.events()) })
 }
 
 // Perform calls the plugin's Perform. do receives the action's command and may be nil if
 // the action has none.
 func (p Plugin) Perform(ctx context.Context, action plugins.Action, querier mq.Asker, do conformance.Do) Outcome {
-	return record(querier, func(w *recorder, o *Outcome) { o.Result, o.Err = p.Running.Perform(ctx, action, w, do, w.events()) })
+	return record(querier, func(rec *recorder, o *Outcome) {
+		o.Result, o.Err = p.Running.Perform(ctx, action, rec, do, rec.events())
+	})
 }
 
 // recorder forwards queries and records everything that a call sends.
@@ -125,39 +127,39 @@ type recorder struct {
 }
 
 func record(querier mq.Asker, call func(*recorder, *Outcome)) Outcome {
-	w := &recorder{querier: querier}
+	rec := &recorder{querier: querier}
 	var result Outcome
-	call(w, &result)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.outcome.Plan, w.outcome.Result, w.outcome.Err = result.Plan, result.Result, result.Err
-	return w.outcome
+	call(rec, &result)
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	rec.outcome.Plan, rec.outcome.Result, rec.outcome.Err = result.Plan, result.Result, result.Err
+	return rec.outcome
 }
 
-func (w *recorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	w.update(func(o *Outcome) { o.Queries = append(o.Queries, q) })
-	if w.querier == nil {
+func (rec *recorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	rec.update(func(o *Outcome) { o.Queries = append(o.Queries, q) })
+	if rec.querier == nil {
 		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
-	return w.querier.Ask(ctx, q)
+	return rec.querier.Ask(ctx, q)
 }
 
-func (w *recorder) Refused(refused *mq.Refused) {
-	w.update(func(o *Outcome) { o.Refused = append(o.Refused, refused) })
+func (rec *recorder) Refused(refused *mq.Refused) {
+	rec.update(func(o *Outcome) { o.Refused = append(o.Refused, refused) })
 }
 
-func (w *recorder) update(add func(*Outcome)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	add(&w.outcome)
+func (rec *recorder) update(add func(*Outcome)) {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	add(&rec.outcome)
 }
 
-func (w *recorder) events() conformance.Events {
+func (rec *recorder) events() conformance.Events {
 	return conformance.Events{
 		Progress: func(done, total int64, label string) {
-			w.update(func(o *Outcome) { o.Progress = append(o.Progress, Progress{done, total, label}) })
+			rec.update(func(o *Outcome) { o.Progress = append(o.Progress, Progress{done, total, label}) })
 		},
-		Log: recordHandler{func(r slog.Record) { w.update(func(o *Outcome) { o.Records = append(o.Records, r) }) }},
+		Log: recordHandler{func(r slog.Record) { rec.update(func(o *Outcome) { o.Records = append(o.Records, r) }) }},
 	}
 }
 
@@ -167,13 +169,13 @@ type recordHandler struct{ emit func(slog.Record) }
 
 func (recordHandler) Enabled(context.Context, slog.Level) bool { return true }
 
-func (n recordHandler) Handle(_ context.Context, r slog.Record) error {
-	n.emit(r)
+func (h recordHandler) Handle(_ context.Context, r slog.Record) error {
+	h.emit(r)
 	return nil
 }
 
-func (n recordHandler) WithAttrs([]slog.Attr) slog.Handler { return n }
-func (n recordHandler) WithGroup(string) slog.Handler      { return n }
+func (h recordHandler) WithAttrs([]slog.Attr) slog.Handler { return h }
+func (h recordHandler) WithGroup(string) slog.Handler      { return h }
 
 // FormatRecord formats a log record for comparison, as in "WARN late object=A".
 func FormatRecord(r slog.Record) string {

@@ -1,5 +1,5 @@
-# Written by go generate in this folder. protoc-gen-go has the version of the
-# protobuf runtime in go.mod; the other tools are pinned in tools/proto.
+# Used by go generate in this directory. protoc-gen-go matches the protobuf runtime
+# in go.mod; the other tools are pinned in tools/proto.
 version: v2
 inputs:
   - directory: proto

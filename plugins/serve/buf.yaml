@@ -1,4 +1,4 @@
-# Where the protobuf sources of this folder are.
+# Location and lint rules of the protobuf sources.
 version: v2
 modules:
   - path: proto
@@ -9,8 +9,8 @@ lint:
     - RPC_REQUEST_STANDARD_NAME # the three streams carry the same messages
     - RPC_RESPONSE_STANDARD_NAME
     - RPC_REQUEST_RESPONSE_UNIQUE
-    - ENUM_VALUE_PREFIX # an enum inside a message has that message's name already
-    - ENUM_ZERO_VALUE_SUFFIX # the zero values are those of the Go types
+    - ENUM_VALUE_PREFIX # nested enums are already prefixed by their message
+    - ENUM_ZERO_VALUE_SUFFIX # the zero values match the Go types
     - SERVICE_SUFFIX
 breaking:
   use:

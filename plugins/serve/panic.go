@@ -28,7 +28,7 @@ func panicLocation() string {
 	pcs := make([]uintptr, maxFrames)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
 	for panicked := false; ; {
-		frame, clone := frames.Next()
+		frame, more := frames.Next()
 		switch {
 		case frame.Function == "runtime.gopanic":
 			panicked = true
@@ -38,7 +38,7 @@ func panicLocation() string {
 		case !isSDKFrame(frame):
 			return fmt.Sprintf(" (%s:%d)", filepath.Base(frame.File), frame.Line)
 		}
-		if !clone {
+		if !more {
 			return ""
 		}
 	}

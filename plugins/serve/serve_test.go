@@ -180,7 +180,7 @@ func TestInterleavedResponseParts(t *testing.T) {
 	}
 	first, second := (<-stream.fromPlugin).GetQuery().GetId(), (<-stream.fromPlugin).GetQuery().GetId()
 	for _, part := range []*wire.Response{
-		{Id: 99, Body: []byte("nobody asked"), Last: true},
+		{Id: 99, Body: []byte("unknown ID"), Last: true},
 		{Id: second, Body: []byte("a")},
 		{Id: first, Body: []byte("c"), Last: true},
 		{Id: second, Body: []byte("b"), Last: true},

@@ -178,8 +178,8 @@ func (s *session) Log() *slog.Logger { return s.logger }
 type executor struct{ *session }
 
 // Do sends the action's command. The host refuses any other.
-func (h executor) Do(ctx context.Context, command plugins.Command) (mq.Answer, error) {
-	return h.roundTrip(ctx, func(id uint64) *wire.FromPlugin {
+func (e executor) Do(ctx context.Context, command plugins.Command) (mq.Answer, error) {
+	return e.roundTrip(ctx, func(id uint64) *wire.FromPlugin {
 		execute := &wire.Execute{Id: id, Command: wire.EncodeCommand(command)}
 		return &wire.FromPlugin{Message: &wire.FromPlugin_Execute{Execute: execute}}
 	})

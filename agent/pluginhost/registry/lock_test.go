@@ -36,8 +36,8 @@ func TestLockReplaces(t *testing.T) {
 		t.Errorf("got %+v", other)
 	}
 	before := s.lockText()
-	if again := s.mustLock(Locking{What: "fdc"}); again.Changed || s.lockText() != before {
-		t.Errorf("locked twice: %+v", again)
+	if second := s.mustLock(Locking{What: "fdc"}); second.Changed || s.lockText() != before {
+		t.Errorf("locked twice: %+v", second)
 	}
 
 	s.installScript("fdc", "1.0", "# built anew")

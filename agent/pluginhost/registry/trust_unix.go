@@ -39,24 +39,24 @@ type pathChecker struct {
 
 // check checks path, its parents and, for a symbolic link, its target. depth is the
 // distance from the final file: 0 for the file, 1 for its directory.
-func (w *pathChecker) check(path string, depth int) (State, string) {
+func (c *pathChecker) check(path string, depth int) (State, string) {
 	parent := filepath.Dir(path)
 	if parent != path {
-		if state, reason := w.check(parent, depth+1); state != "" {
+		if state, reason := c.check(parent, depth+1); state != "" {
 			return state, reason
 		}
 	}
-	info, err := w.lstat(path)
+	info, err := c.lstat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return "", "" // only users who can write its directory can create it
 	case err != nil:
 		return Broken, err.Error()
 	}
-	if state, reason := w.checkComponent(path, info, depth); state != "" || info.Mode().Type() != fs.ModeSymlink {
+	if state, reason := c.checkComponent(path, info, depth); state != "" || info.Mode().Type() != fs.ModeSymlink {
 		return state, reason
 	}
-	if w.linksLeft--; w.linksLeft < 0 {
+	if c.linksLeft--; c.linksLeft < 0 {
 		return Broken, path + ": too many symbolic links"
 	}
 	target, err := os.Readlink(path)
@@ -70,7 +70,7 @@ func (w *pathChecker) check(path string, depth int) (State, string) {
 		}
 		target = filepath.Join(parent, target)
 	}
-	return w.check(filepath.Clean(target), depth)
+	return c.check(filepath.Clean(target), depth)
 }
 
 const worldWritable fs.FileMode = 0o002
@@ -79,13 +79,13 @@ const worldWritable fs.FileMode = 0o002
 // if it is sticky, like /tmp, because users cannot then replace each other's entries. The
 // file's own directory must never be world-writable, because anyone could add a file to
 // it.
-func (w *pathChecker) checkComponent(path string, info fs.FileInfo, depth int) (State, string) {
-	owner, known := w.owner(info)
+func (c *pathChecker) checkComponent(path string, info fs.FileInfo, depth int) (State, string) {
+	owner, known := c.owner(info)
 	if !known {
 		return Broken, "cannot determine the owner of " + path
 	}
-	if owner != 0 && owner != w.self {
-		return Foreign, fmt.Sprintf("%s belongs to %s, not to root or the current user (%s); run chown", path, userName(owner), userName(w.self))
+	if owner != 0 && owner != c.self {
+		return Foreign, fmt.Sprintf("%s belongs to %s, not to root or the current user (%s); run chown", path, userName(owner), userName(c.self))
 	}
 	sticky := info.Mode()&fs.ModeSticky != 0 && depth > 1
 	if info.Mode().Type() != fs.ModeSymlink && info.Mode().Perm()&worldWritable != 0 && !sticky {

@@ -114,7 +114,7 @@ func TestPathChecker(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			owners := make(map[fs.FileInfo]int)
-			w := pathChecker{self: self, linksLeft: maxLinks, lstat: func(path string) (fs.FileInfo, error) {
+			c := pathChecker{self: self, linksLeft: maxLinks, lstat: func(path string) (fs.FileInfo, error) {
 				info, err := os.Lstat(path)
 				if err != nil {
 					return nil, err
@@ -134,7 +134,7 @@ func TestPathChecker(t *testing.T) {
 				}
 				return fake, nil
 			}, owner: func(info fs.FileInfo) (int, bool) { return owners[info], true }}
-			state, reason := w.check(in("tmp", test.path), 0)
+			state, reason := c.check(in("tmp", test.path), 0)
 			if state != test.want || !strings.Contains(reason, test.reason) || (state == "") != (reason == "") {
 				t.Errorf("%q: %s", state, reason)
 			}

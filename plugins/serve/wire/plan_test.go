@@ -25,7 +25,7 @@ func journalPlan(segments int) plugins.Plan {
 			Fingerprint: fmt.Sprintf("attached %d size 100412", i), Unneeded: at,
 		})
 		m.Verdicts = append(m.Verdicts, recovery.Verdict{
-			Kind: recovery.Delete, Reason: "behind", Why: "lies before AMQA000008, from where a recovery reads",
+			Kind: recovery.Delete, Reason: "behind", Why: "older than AMQA000008, where recovery starts",
 		})
 	}
 	return plugins.Plan{Decision: recovery.Decision{Managers: []recovery.ManagerDecision{m}}}

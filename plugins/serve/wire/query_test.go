@@ -17,7 +17,7 @@ import (
 
 func TestQueryAndCommandRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		query := anyValue[mq.Question]().Draw(t, "question")
+		query := anyValue[mq.Question]().Draw(t, "query")
 		if diff := cmp.Diff(query, DecodeQuery(roundTrip(t, EncodeQuery(7, query)))); diff != "" {
 			t.Fatal(diff)
 		}

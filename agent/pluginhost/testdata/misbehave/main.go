@@ -64,7 +64,7 @@ func beforeHandshake(behaviour string) {
 		fmt.Fprintln(os.Stderr, `{"@message":42}`)
 		fmt.Fprintln(os.Stderr, `{"@level":null,"@message":[],"@timestamp":{}}`)
 		_, _ = os.Stderr.Write([]byte{0xff, 0, '\x1b', ']', '\n'})
-	case "eat as a child":
+	case "allocate as a child":
 		allocateMemory()
 	}
 }
@@ -73,7 +73,7 @@ type misbehaving string
 
 func (m misbehaving) Describe() plugins.Description {
 	d := plugins.Description{
-		Name: "misbehave", Version: "1.0.0", Doc: "Does what no plugin should.",
+		Name: "misbehave", Version: "1.0.0", Doc: "A faulty plugin for tests.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
 		Languages: []mq.Language{mq.MQSC},
 		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindCustom},
@@ -83,7 +83,7 @@ func (m misbehaving) Describe() plugins.Description {
 		blockForever()
 	case "panic in describe":
 		panic("who am I")
-	case "claim another's name":
+	case "report another name":
 		d.Name = "journal"
 	}
 	return d
@@ -124,21 +124,21 @@ func (m misbehaving) Plan(ctx context.Context, _ plugins.Request, host plugins.H
 	case "leave a child and exit":
 		leaveSleeper("setsid, clean, closed")
 		os.Exit(7)
-	case "eat memory":
+	case "allocate memory":
 		allocateMemory()
-	case "eat memory in a child":
-		_ = exec.Command("setsid", os.Args[3], "eat as a child").Start()
+	case "allocate memory in a child":
+		_ = exec.Command("setsid", os.Args[3], "allocate as a child").Start()
 		blockForever()
-	case "a million questions":
+	case "a million queries":
 		for i := range 1_000_000 {
 			if _, err := host.Ask(ctx, newQuery(fmt.Sprintf("DISPLAY QLOCAL(Q%d)", i))); err != nil {
 				return plugins.Plan{}, err
 			}
 		}
-	case "a change as a question":
+	case "a change as a query":
 		_, err := host.Ask(ctx, newQuery("ALTER QLOCAL(A) PUT(DISABLED)"))
 		return plugins.Plan{}, err
-	case "two commands as a question":
+	case "two commands as a query":
 		_, err := host.Ask(ctx, newQuery("DISPLAY QLOCAL(A)\nDELETE QLOCAL(A)"))
 		return plugins.Plan{}, err
 	}

@@ -61,7 +61,7 @@ func (b *rawServer) handle(s stream) error {
 	switch b.behaviour {
 	case "an enormous reply":
 		return s.Send(plan(&wire.PlanPart{Strings: []string{strings.Repeat("x", 64<<20)}, Last: true}))
-	case "a plan without end":
+	case "an endless plan":
 		for {
 			part := &wire.PlanPart{Objects: make([]*wire.Object, 1000)}
 			for i := range part.Objects {
@@ -71,13 +71,13 @@ func (b *rawServer) handle(s stream) error {
 				return err
 			}
 		}
-	case "progress without end":
+	case "endless progress":
 		for {
 			if err := s.Send(&wire.FromPlugin{Message: &wire.FromPlugin_Progress{Progress: &wire.Progress{Done: 1, Label: "on and on"}}}); err != nil {
 				return err
 			}
 		}
-	case "a million questions at once":
+	case "a million queries at once":
 		for id := range uint64(1_000_000) {
 			if err := s.Send(queryMessage(id, "DISPLAY QMSTATUS")); err != nil {
 				return err
@@ -96,7 +96,7 @@ func (b *rawServer) handle(s stream) error {
 			return err
 		}
 		return s.Send(&wire.FromPlugin{Message: &wire.FromPlugin_Failure{Failure: response.GetResponse().GetFailure()}})
-	case "a plan for a result":
+	case "a plan instead of a result":
 		return s.Send(plan(&wire.PlanPart{Last: true}))
 	case "no result":
 		return nil
