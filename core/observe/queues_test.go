@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 const qstatus = "MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"
@@ -109,4 +110,27 @@ func FuzzReadQueueLoads(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestReadPins(t *testing.T) {
+	const connections = "MQSC QM1: DISPLAY CONN(*) ALL"
+	s := responses{
+		connections: "CONN(A1B2) APPLTAG(order.exe) UOWLOG(AMQA000007) UOWLOGDA(2026-05-27) UOWLOGTI(12.30.00)\nCONN(A1B3) UOWLOG( )\n",
+		"MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH": "QUEUE(DEEP.Q) CURDEPTH(500) MEDIALOG(AMQA000006)\nQUEUE(Q2) MEDIALOG( ) CURDEPTH(0)\nQUEUE(Q3) MEDIALOG(S0000001.LOG)\n",
+	}
+	pins := ReadPins(t.Context(), s, ibmiTarget)
+	want := []Pin{
+		{Kind: recovery.Restart, Segment: "AMQA000007", What: "unit of work of connection A1B2 (order.exe, started 2026-05-27 12.30.00)", Depth: 0},
+		{Kind: recovery.Media, Segment: "AMQA000006", What: "queue DEEP.Q (depth 500)", Depth: 500},
+	}
+	if len(pins) != len(want) || pins[0] != want[0] || pins[1] != want[1] {
+		t.Errorf("%+v", pins)
+	}
+	if pins := ReadPins(t.Context(), responses{}, ibmiTarget); pins != nil {
+		t.Errorf("%+v", pins)
+	}
+	s[connections] = "CONN(A1" // truncated
+	if pins := ReadPins(t.Context(), s, ibmiTarget); len(pins) != 1 {
+		t.Errorf("%+v", pins)
+	}
 }

@@ -7,26 +7,27 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// chainOf is a set of receivers in the order in which they were attached,
-// and the breaks in it.
-type chainOf struct {
+// receiverChain holds a journal's receivers in attach order.
+type receiverChain struct {
 	receivers []Receiver // oldest first
-	breaks    []int      // receivers[i-1] and receivers[i] do not join, for each i of breaks
-	empty     []Receiver // never attached: outside the chain
+	breaks    []int      // each index i marks a gap between receivers[i-1] and receivers[i]
+	empty     []Receiver // never attached, so not part of the chain
 }
 
-// errOrder says that the order can't be told.
-type errOrder struct{ why string }
+// orderError means that the receivers cannot be ordered.
+type orderError struct{ reason string }
 
-func (e *errOrder) Error() string { return "the order of the receivers can't be told: " + e.why }
+func (e *orderError) Error() string {
+	return "cannot determine the order of the receivers: " + e.reason
+}
 
-// orderChain puts receivers in chain order: by their links where the answer
-// has any, else by the answer's own order if attach times rise along it and
-// every detach time meets the next attach time. Rising times alone prove
-// nothing: an answer that was sorted by them rises whatever the clock did.
-// Names do not count: they wrap, and a restore raises a digit (case 5).
-func orderChain(receivers []Receiver) (chainOf, error) {
-	var c chainOf
+// orderChain puts receivers in attach order, using their previous and next links. Without
+// links it accepts the response's order only if attach times increase and each detach
+// time matches the next attach time; a response sorted by time increases even if the
+// clock went back. Names are not used, because they wrap around and a restore increments
+// one of their digits.
+func orderChain(receivers []Receiver) (receiverChain, error) {
+	var c receiverChain
 	for _, r := range receivers {
 		if r.State == recovery.Empty {
 			c.empty = append(c.empty, r)
@@ -35,9 +36,9 @@ func orderChain(receivers []Receiver) (chainOf, error) {
 		}
 	}
 	if !slices.ContainsFunc(c.receivers, func(r Receiver) bool { return r.Previous.Name != "" || r.Next.Name != "" }) {
-		return c, rising(c.receivers)
+		return c, checkTimeOrder(c.receivers)
 	}
-	fragments, err := fragmentsOf(c.receivers)
+	fragments, err := linkedFragments(c.receivers)
 	if err != nil {
 		return c, err
 	}
@@ -45,9 +46,9 @@ func orderChain(receivers []Receiver) (chainOf, error) {
 	return c, err
 }
 
-// linked tells whether links join the whole chain: then no receiver can be
-// missing but older ones.
-func (c chainOf) linked() bool {
+// fullyLinked reports whether links join the whole chain, in which case only older
+// receivers can be missing.
+func (c receiverChain) fullyLinked() bool {
 	for i := 1; i < len(c.receivers); i++ {
 		if c.receivers[i].Previous != c.receivers[i-1].ID && c.receivers[i-1].Next != c.receivers[i].ID {
 			return false
@@ -56,27 +57,26 @@ func (c chainOf) linked() bool {
 	return true
 }
 
-// rising tells whether times alone give the order. The system detaches one
-// receiver and attaches the next in one moment, so the times of neighbours
-// meet. Two attached within one second give none: either may be the older one.
-func rising(receivers []Receiver) error {
+// checkTimeOrder verifies that times alone prove the order. The system detaches one
+// receiver and attaches the next at the same instant, so the times of neighbours must
+// match. Equal attach times are ambiguous.
+func checkTimeOrder(receivers []Receiver) error {
 	for i := 1; i < len(receivers); i++ {
 		before, r := receivers[i-1], receivers[i]
 		switch {
 		case !r.Attach.After(before.Attach.Time):
-			return &errOrder{fmt.Sprintf("without links, and by the clock %s was attached no later than %s", r.ID, before.ID)}
+			return &orderError{fmt.Sprintf("there are no links, and %s was not attached later than %s", r.ID, before.ID)}
 		case before.Detach.IsZero():
-			return &errOrder{fmt.Sprintf("without links, and %s has no detach time that would meet the attach time of %s", before.ID, r.ID)}
-		case !joins(before.Detach, r.Attach):
-			return &errOrder{fmt.Sprintf("without links, and %s was detached at %s, but %s attached at %s: one is missing or out of place", before.ID, before.Detach, r.ID, r.Attach)}
+			return &orderError{fmt.Sprintf("there are no links, and %s has no detach time to match the attach time of %s", before.ID, r.ID)}
+		case !timesMatch(before.Detach, r.Attach):
+			return &orderError{fmt.Sprintf("there are no links, and %s was detached at %s but %s was attached at %s: a receiver is missing or out of order", before.ID, before.Detach, r.ID, r.Attach)}
 		}
 	}
 	return nil
 }
 
-// fragmentsOf follows the links. Each fragment is whole; between two of them
-// something is missing.
-func fragmentsOf(receivers []Receiver) ([][]Receiver, error) {
+// linkedFragments splits receivers into gapless runs by following their links.
+func linkedFragments(receivers []Receiver) ([][]Receiver, error) {
 	next, err := successors(receivers)
 	if err != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func fragmentsOf(receivers []Receiver) ([][]Receiver, error) {
 	for _, to := range next {
 		if to >= 0 {
 			if hasPrevious[to] {
-				return nil, &errOrder{"two receivers say that " + receivers[to].ID.String() + " follows them"}
+				return nil, &orderError{"two receivers link to " + receivers[to].ID.String() + " as the next one"}
 			}
 			hasPrevious[to] = true
 		}
@@ -104,50 +104,49 @@ func fragmentsOf(receivers []Receiver) ([][]Receiver, error) {
 		fragments = append(fragments, fragment)
 	}
 	if placed != len(receivers) {
-		return nil, &errOrder{"the links run in a circle"}
+		return nil, &orderError{"the links form a cycle"}
 	}
 	return fragments, nil
 }
 
-// successors gives the index of each receiver's next one in the list, -1 for
-// none, from both kinds of link. Links that contradict each other are an
-// error; one that leads out of the list contradicts nothing by itself.
+// successors returns the index of each receiver's successor, or -1, using both previous
+// and next links. Contradictory links are an error; a link to an unlisted receiver is
+// not.
 func successors(receivers []Receiver) ([]int, error) {
-	at := make(map[recovery.SegmentID]int, len(receivers))
+	indexOf := make(map[recovery.SegmentID]int, len(receivers))
 	next := make([]int, len(receivers))
 	for i, r := range receivers {
-		at[r.ID], next[i] = i, -1
+		indexOf[r.ID], next[i] = i, -1
 	}
 	for i, r := range receivers {
-		to, ok := at[r.Next]
+		to, ok := indexOf[r.Next]
 		if !ok {
 			continue
 		}
 		if back := receivers[to].Previous; back.Name != "" && back != r.ID {
-			return nil, &errOrder{fmt.Sprintf("%s names %s as its next one, which names %s as its previous one", r.ID, r.Next, back)}
+			return nil, &orderError{fmt.Sprintf("%s names %s as its next one, which names %s as its previous one", r.ID, r.Next, back)}
 		}
 		next[i] = to
 	}
 	for i, r := range receivers {
-		from, ok := at[r.Previous]
+		from, ok := indexOf[r.Previous]
 		if !ok {
 			continue
 		}
-		if forth := receivers[from].Next; forth.Name != "" && forth != r.ID {
-			return nil, &errOrder{fmt.Sprintf("%s names %s as its previous one, which names %s as its next one", r.ID, r.Previous, forth)}
+		if forward := receivers[from].Next; forward.Name != "" && forward != r.ID {
+			return nil, &orderError{fmt.Sprintf("%s names %s as its previous one, which names %s as its next one", r.ID, r.Previous, forward)}
 		}
 		if next[from] >= 0 && next[from] != i {
-			return nil, &errOrder{fmt.Sprintf("%s and %s name %s as their previous one", receivers[next[from]].ID, r.ID, r.Previous)}
+			return nil, &orderError{fmt.Sprintf("%s and %s name %s as their previous one", receivers[next[from]].ID, r.ID, r.Previous)}
 		}
 		next[from] = i
 	}
 	return next, nil
 }
 
-// joinFragments orders whole fragments by their times, which must not overlap:
-// receivers of one journal are attached one after the other. Of two fragments
-// the attached receiver confirms the order, since it must be the newest of
-// all; there a clock that went back in the gap does not matter.
+// joinFragments orders fragments by attach time and returns the gaps between them.
+// Fragments must not overlap in time. With only two, the clock may have gone back in the
+// gap: their order is confirmed later, because the attached receiver must be the newest.
 func joinFragments(fragments [][]Receiver) ([]Receiver, []int, error) {
 	slices.SortStableFunc(fragments, func(a, b []Receiver) int { return a[0].Attach.Compare(b[0].Attach.Time) })
 	var receivers []Receiver
@@ -157,11 +156,73 @@ func joinFragments(fragments [][]Receiver) ([]Receiver, []int, error) {
 			before := receivers[len(receivers)-1]
 			overlap := len(fragments) > 2 && fragment[0].Attach.Before(before.Detach.Second().Time)
 			if overlap || !fragment[0].Attach.After(before.Attach.Time) {
-				return nil, nil, &errOrder{fmt.Sprintf("%s and %s belong to pieces of the chain that overlap in time", before.ID, fragment[0].ID)}
+				return nil, nil, &orderError{fmt.Sprintf("%s and %s belong to parts of the chain that overlap in time", before.ID, fragment[0].ID)}
 			}
 			breaks = append(breaks, len(receivers))
 		}
 		receivers = append(receivers, fragment...)
 	}
 	return receivers, breaks, nil
+}
+
+// receiverName is a parsed receiver name: AMQ, the journal's letter, a digit that a
+// restore increments, and a five-digit number that the system increments.
+type receiverName struct {
+	letter        byte
+	digit, number int
+}
+
+const (
+	numberRange = 100_000 // after 99999 the number wraps and may carry into the digit
+	digitRange  = 10
+)
+
+// parseReceiverName returns false if name was not generated by MQ.
+func parseReceiverName(name string) (receiverName, bool) {
+	if len(name) != len("AMQA000000") || name[:3] != "AMQ" || name[3] < 'A' || name[3] > 'Z' {
+		return receiverName{}, false
+	}
+	number := 0
+	for _, c := range []byte(name[4:]) {
+		if c < '0' || c > '9' {
+			return receiverName{}, false
+		}
+		number = number*10 + int(c-'0')
+	}
+	return receiverName{name[3], number / numberRange, number % numberRange}, true
+}
+
+// isNeighbour reports whether other can directly follow (step 1) or precede (step -1)
+// name. A restore or a carry may have incremented the digit in between.
+func isNeighbour(name, other string, step int) bool {
+	a, okA := parseReceiverName(name)
+	b, okB := parseReceiverName(other)
+	if !okA || !okB || a.letter != b.letter || (a.number+step+numberRange)%numberRange != b.number {
+		return false
+	}
+	raised := (step*(b.digit-a.digit) + digitRange) % digitRange
+	return raised == 0 || raised == 1
+}
+
+// sameSeries reports whether both names are generated names of the same journal.
+func sameSeries(name, other string) bool {
+	a, okA := parseReceiverName(name)
+	b, okB := parseReceiverName(other)
+	return okA && okB && a.letter == b.letter
+}
+
+// isAhead reports whether name comes after other, comparing the digit and then the
+// number. Both wrap around, so the shorter distance decides. known is false if the names
+// are not comparable.
+func isAhead(name, other string) (ahead, known bool) {
+	if !sameSeries(name, other) {
+		return false, false
+	}
+	a, _ := parseReceiverName(name)
+	b, _ := parseReceiverName(other)
+	if raised := (a.digit - b.digit + digitRange) % digitRange; raised != 0 {
+		return raised < digitRange/2, true
+	}
+	distance := (a.number - b.number + numberRange) % numberRange
+	return distance > 0 && distance < numberRange/2, true
 }

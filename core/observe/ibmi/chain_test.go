@@ -13,12 +13,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// receiversOf makes receivers from words "name@minute" with optional links
-// "<previous" and ">next", the minute counted from noon; each was detached a
-// minute later, "name@minute-minute" says otherwise. A library other than
-// LIBA stands in front: "LIBB/1@0". A minute that is missing makes one that
-// was never attached.
-func receiversOf(words string) []Receiver {
+// parseReceiverSpec builds receivers from words of the form
+//
+//	[LIBRARY/]name[@minute[-minute]][<previous][>next]
+//
+// Minutes count from noon. By default the library is LIBA and a receiver is detached
+// after one minute. One without a minute was never attached.
+func parseReceiverSpec(spec string) []Receiver {
 	noon := time.Date(2026, 5, 27, 12, 0, 0, 0, time.UTC)
 	id := func(text string) recovery.SegmentID {
 		if library, name, ok := strings.Cut(text, "/"); ok {
@@ -27,7 +28,7 @@ func receiversOf(words string) []Receiver {
 		return recovery.SegmentID{Library: "LIBA", Name: text}
 	}
 	var receivers []Receiver
-	for word := range strings.FieldsSeq(words) {
+	for word := range strings.FieldsSeq(spec) {
 		var next, previous string
 		word, next, _ = strings.Cut(word, ">")
 		word, previous, _ = strings.Cut(word, "<")
@@ -54,8 +55,9 @@ func receiversOf(words string) []Receiver {
 	return receivers
 }
 
-// shown writes a chain: names, a bar at each break, empty ones in brackets.
-func shown(c chainOf) string {
+// formatChain lists the names, with a bar at each break and empty receivers in
+// parentheses.
+func formatChain(c receiverChain) string {
 	var list []string
 	for i, r := range c.receivers {
 		if slices.Contains(c.breaks, i) {
@@ -75,64 +77,62 @@ func TestOrderChain(t *testing.T) {
 		{"by next links alone", "c@3 b@2>c a@1>b", "a b c"},
 		{"by previous links alone", "c@3<b b@2<a a@1", "a b c"},
 		{"links win over times: the clock went back", "c@2<b b@3<a>c a@1>b", "a b c"},
-		{"links win over names: they wrap (case 5)", "AMQA000000@3<AMQA999999 AMQA999999@2<AMQA999998>AMQA000000 AMQA999998@1>AMQA999999", "AMQA999998 AMQA999999 AMQA000000"},
-		{"the oldest names one that is gone", "b@2<a>c c@3<b", "b c"},
-		{"the newest names one that is not there yet", "b@2>c c@3<b>d", "b c"},
+		{"links win over names, which wrap", "AMQA000000@3<AMQA999999 AMQA999999@2<AMQA999998>AMQA000000 AMQA999998@1>AMQA999999", "AMQA999998 AMQA999999 AMQA000000"},
+		{"the oldest links to a deleted receiver", "b@2<a>c c@3<b", "b c"},
+		{"the newest links to an unlisted receiver", "b@2>c c@3<b>d", "b c"},
 		{"a break", "a@1>b b@2<a>c d@4<c>e e@5<d", "a b | d e"},
 		{"a break without links at it", "d@4>e e@5<d a@1>b b@2<a", "a b | d e"},
 		{"two breaks", "e@5<d c@3<b>d a@1>b", "a | c | e"},
 		{"no links, rising", "a@1 b@2 c@3", "a b c"},
 		{"one", "a@1", "a"},
 		{"none", "", ""},
-		{"empty ones stand outside", "a@1>b x b@2<a y", "a b (x) (y)"},
+		{"empty receivers are outside the chain", "a@1>b x b@2<a y", "a b (x) (y)"},
 		{"empty ones need no links", "a@1 x b@2", "a b (x)"},
 		{"several libraries with the same names", "LIBB/a@3<LIBA/b LIBA/b@2<LIBA/a>LIBB/a LIBA/a@1>LIBA/b", "a b LIBB/a"},
 		{"a detach time that the next attach does not reach", "a@1-2>b b@5<a", "a b"},
-		{"two pieces, and the clock went back in the gap", "a@1>b b@2-9<a d@4<c>e e@5<d", "a b | d e"},
-		{"pieces that meet", "a@1-2>x c@2<b>d d@3<c", "a | c d"},
+		{"two fragments, and the clock went back in the gap", "a@1>b b@2-9<a d@4<c>e e@5<d", "a b | d e"},
+		{"adjacent fragments", "a@1-2>x c@2<b>d d@3<c", "a | c d"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			c, err := orderChain(receiversOf(test.receivers))
-			if err != nil || shown(c) != test.want {
-				t.Errorf("%s, %v; want %s", shown(c), err, test.want)
+			c, err := orderChain(parseReceiverSpec(test.receivers))
+			if err != nil || formatChain(c) != test.want {
+				t.Errorf("%s, %v; want %s", formatChain(c), err, test.want)
 			}
 		})
 	}
 }
 
-func TestOrderChainWrong(t *testing.T) {
-	tests := []struct{ name, receivers, says string }{
-		{"no links, times fall", "a@1 b@3 c@2", "without links"},
-		{"no links, two in one second", "a@1 b@1", "without links"},
+func TestOrderChainInvalid(t *testing.T) {
+	tests := []struct{ name, receivers, wantErr string }{
+		{"no links, times fall", "a@1 b@3 c@2", "no links"},
+		{"no links, two in one second", "a@1 b@1", "no links"},
 		{"next and previous contradict", "a@1>b b@2<x c@3<b", "names LIBA/b as its next one, which names LIBA/x as its previous one"},
 		{"previous and next contradict", "a@1>x b@2<a", "names LIBA/a as its previous one, which names LIBA/x as its next one"},
 		{"two follow one", "a@1 b@2<a c@3<a", "name LIBA/a as their previous one"},
-		{"one follows two", "a@1>c b@2>c c@3", "two receivers say that LIBA/c follows them"},
-		{"a circle", "a@1>b b@2>c c@3>a", "circle"},
-		{"a circle beside a chain", "a@1>b b@2 c@3>d d@4>c", "circle"},
-		{"one that follows itself", "a@1>a b@2", "circle"},
-		{"pieces that overlap by attach times", "a@1>b b@5<a c@3>d d@4<c", "overlap"},
-		{"three pieces that overlap by the detach time", "a@1>b b@2-9<a d@4<c>e e@5<d g@7", "overlap"},
-		{"pieces of one second", "a@1-1>x b@1-1<y", "overlap"},
+		{"one follows two", "a@1>c b@2>c c@3", "two receivers link to LIBA/c as the next one"},
+		{"cycle", "a@1>b b@2>c c@3>a", "cycle"},
+		{"cycle and chain", "a@1>b b@2 c@3>d d@4>c", "cycle"},
+		{"one that follows itself", "a@1>a b@2", "cycle"},
+		{"fragments that overlap by attach times", "a@1>b b@5<a c@3>d d@4<c", "overlap"},
+		{"three fragments that overlap by the detach time", "a@1>b b@2-9<a d@4<c>e e@5<d g@7", "overlap"},
+		{"fragments within one second", "a@1-1>x b@1-1<y", "overlap"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			c, err := orderChain(receiversOf(test.receivers))
-			if err == nil || !strings.Contains(err.Error(), test.says) {
-				t.Errorf("%s, %v; want %s", shown(c), err, test.says)
+			c, err := orderChain(parseReceiverSpec(test.receivers))
+			if err == nil || !strings.Contains(err.Error(), test.wantErr) {
+				t.Errorf("%s, %v; want %s", formatChain(c), err, test.wantErr)
 			}
 		})
 	}
 }
 
-// The order does not depend on the order of the rows, with one or both kinds
-// of link, clocks that go back, and breaks.
-func TestOrderChainOfAnyPermutation(t *testing.T) {
+func TestOrderChainIgnoresRowOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 15).Draw(t, "receivers")
 		linked := rapid.SampledFrom([]string{"both", "next", "previous"}).Draw(t, "links")
-		var words []string
+		var spec []string
 		minute := 0
 		for i := range n {
 			minute += rapid.IntRange(1, 9).Draw(t, "life")
@@ -146,22 +146,89 @@ func TestOrderChainOfAnyPermutation(t *testing.T) {
 			if linked != "previous" {
 				word += fmt.Sprintf(">%c", 'a'+i+1)
 			}
-			words = append(words, word)
+			spec = append(spec, word)
 		}
 		back := rapid.IntRange(0, 1).Draw(t, "back") == 1
-		sorted := receiversOf(strings.Join(words, " "))
-		if back && len(words) == n { // no break, so that links alone tell
+		sorted := parseReceiverSpec(strings.Join(spec, " "))
+		if back && len(spec) == n { // no breaks, so links alone determine the order
 			for i := range sorted[:n/2] {
 				sorted[i].Attach = mq.Stamp{Time: sorted[i].Attach.Add(30 * time.Minute)}
 			}
 		}
 		want, wantErr := orderChain(sorted)
 		got, gotErr := orderChain(rapid.Permutation(sorted).Draw(t, "rows"))
-		if (wantErr == nil) != (gotErr == nil) || wantErr == nil && shown(got) != shown(want) {
-			t.Fatalf("%s (%v), sorted %s (%v)", shown(got), gotErr, shown(want), wantErr)
+		if (wantErr == nil) != (gotErr == nil) || wantErr == nil && formatChain(got) != formatChain(want) {
+			t.Fatalf("%s (%v), sorted %s (%v)", formatChain(got), gotErr, formatChain(want), wantErr)
 		}
-		if wantErr == nil && len(words) > 1 && len(want.receivers) != len(words) {
-			t.Fatalf("%s of %v", shown(want), words)
+		if wantErr == nil && len(spec) > 1 && len(want.receivers) != len(spec) {
+			t.Fatalf("%s of %v", formatChain(want), spec)
+		}
+	})
+}
+
+func TestNeighbours(t *testing.T) {
+	tests := []struct {
+		name, next string
+		want       bool
+	}{
+		{"AMQA000008", "AMQA000009", true},
+		{"AMQA000008", "AMQA000010", false},
+		{"AMQA000009", "AMQA000008", false},
+		{"AMQA099999", "AMQA000000", true}, // five digits wrap
+		{"AMQA099999", "AMQA100000", true}, // or carry
+		{"AMQA999999", "AMQA000000", true},
+		{"AMQA999999", "AMQA900000", true},
+		{"AMQA000099", "AMQA100100", true}, // a restore raised the digit
+		{"AMQA100099", "AMQA000100", false},
+		{"AMQA000008", "AMQB000009", false},
+		{"AMQA000008", "X", false},
+		{"", "AMQA000000", false},
+	}
+	for _, test := range tests {
+		if got := isNeighbour(test.name, test.next, 1); got != test.want {
+			t.Errorf("%s, %s: %v", test.name, test.next, got)
+		}
+		if isNeighbour(test.next, test.name, -1) != test.want {
+			t.Errorf("%s, %s: wrong result in reverse", test.next, test.name)
+		}
+	}
+}
+
+func TestIsAhead(t *testing.T) {
+	tests := []struct {
+		name, other  string
+		ahead, known bool
+	}{
+		{"AMQA000009", "AMQA000008", true, true},
+		{"AMQA000008", "AMQA000008", false, true},
+		{"AMQA000008", "AMQA000009", false, true},
+		{"AMQA000003", "AMQA099998", true, true},
+		{"AMQA099998", "AMQA000003", false, true},
+		{"AMQA000003", "AMQA999998", true, true},
+		{"AMQA100044", "AMQA000099", true, true},
+		{"AMQA000099", "AMQA100044", false, true},
+		{"AMQB000009", "AMQA000008", false, false},
+		{deletedName, "AMQA000008", false, false},
+	}
+	for _, test := range tests {
+		if ahead, known := isAhead(test.name, test.other); ahead != test.ahead || known != test.known {
+			t.Errorf("%s, %s: %v, %v", test.name, test.other, ahead, known)
+		}
+	}
+}
+
+// isAhead is asymmetric and holds for the next neighbour.
+func TestIsAheadProperty(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		draw := rapid.StringMatching("AMQ[AB][0-9]{6}")
+		a, b := draw.Draw(t, "a"), draw.Draw(t, "b")
+		aheadOf, _ := isAhead(a, b)
+		behind, _ := isAhead(b, a)
+		if aheadOf && behind {
+			t.Fatalf("%s and %s: each is ahead", a, b)
+		}
+		if isNeighbour(a, b, 1) && !behind {
+			t.Fatalf("%s comes right after %s and is not ahead", b, a)
 		}
 	})
 }

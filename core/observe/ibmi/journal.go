@@ -2,111 +2,383 @@ package ibmi
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"regexp"
+	"slices"
+	"strings"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// JournalFacts are what is known of the journal of one IBM i queue manager:
-// the inventory that core/recovery decides from, and what a person should
-// know beside it.
-type JournalFacts struct {
-	Inventory recovery.Inventory
-	Journal   Journal
-	Receivers []Receiver         // in chain order, without those that were never attached
-	Breaks    []int              // Receivers[i-1] and Receivers[i] do not join, for each i
-	Seen      []observe.Sighting // recovery points that earlier runs saw, oldest first
-	PutBack   bool               // a point went back since an earlier run saw it, and no run that applies has stopped for it yet
-	Messages  Notices
+// JournalState is the observed state of an IBM i queue manager's journal: the inventory
+// for core/recovery, and details for the report.
+type JournalFacts /*rename:JournalFacts:JournalState*/ struct {
+	Inventory                                         recovery.Inventory
+	Journal                                           Journal
+	Receivers                                         []Receiver // in attach order, excluding those never attached
+	Breaks                                            []int      // each index i marks a gap between Receivers[i-1] and Receivers[i]
+	Seen/*rename:Seen:PastPoints*/ []observe.Sighting // recovery points that earlier runs observed, oldest first
+	PutBack/*rename:PutBack:Reverted*/ bool           // a recovery point moved back, and no apply has stopped for it yet
+	Messages                                          Notices
 }
 
-// Journal is the local journal of a queue manager (reference, IBM i 1.7).
+// Journal describes the local journal of a queue manager.
 type Journal struct {
 	Library, Name  string
 	Attached       recovery.SegmentID
-	MessageQueue   recovery.SegmentID // library and name of the queue that gets its messages
+	MessageQueue   recovery.SegmentID // library and name of the journal's message queue
 	SystemDeletes  bool               // DLTRCV(*YES)
 	SizeOption     string             // RCVSIZOPT, which bounds the sequence numbers
-	Receivers      int                // how many the journal says it has; 0: not said
-	RemoteJournals int                // how many are defined; -1: not said
+	Receivers      int                // number of receivers according to the journal; 0 if unknown
+	RemoteJournals int                // number of remote journals; -1 if unknown
 
-	deletesSaid bool // the answer has DELETE_RECEIVER_OPTION
+	hasDeleteOption bool // the response has DELETE_RECEIVER_OPTION
 }
 
-// Notices are messages that matter beside the recovery points. A zero time
-// means none.
+// Notices holds relevant messages other than recovery points.
 type Notices struct {
-	Damaged    []string // AMQ7472 since the newest recovery points, as texts
-	Clash      mq.Stamp // CPI70E3, newest
+	Damaged    []string // AMQ7472 messages since the newest recovery points
+	Clash      mq.Stamp // time of the newest CPI70E3; zero if none
 	ClashText  string
 	ClashQueue string
 }
 
-// ReadJournal asks for the facts of one queue manager's journal.
+// ReadJournal observes the journal of a queue manager.
 //
-// It reads the recovery points, then lists the receivers, then reads
-// AMQJRNINF again: the first reading decides, the second must not be older.
-// What can't be learned becomes a critical finding in Inventory.Open, which
-// keeps everything; an error is returned only when ctx ends.
-func ReadJournal(ctx context.Context, asker mq.Asker, target mq.Target) (JournalFacts, error) {
-	g := &gatherer{Gathering: observe.NewGathering(ctx, asker, target)}
-	g.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true}
-	g.Inventory = &g.facts.Inventory
-	g.SetZone()
-	g.clock = wallClock{g.Zone}
-	if g.findJournal() {
-		g.readMarks()
-		if g.listReceivers() {
-			g.readMarksAgain()
-			g.ReadAgentState(receiverCopies)
-			g.facts.Seen = g.Seen
-			g.buildLine()
-			g.readOperator()
-			g.pinForRemotes()
-			g.noteUnchecked()
+// It reads the recovery points, lists the receivers, and reads AMQJRNINF again. The first
+// reading is used; the second must not be older. Missing data becomes a critical finding
+// in the inventory, which blocks deletion. An error is returned only if ctx is done.
+func ReadJournal(ctx context.Context, querier mq.Asker, target mq.Target) (JournalFacts, error) {
+	jr := &journalReader{Gathering: observe.NewGathering(ctx, querier, target)}
+	jr.state.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true}
+	jr.Inventory = &jr.state.Inventory
+	jr.SetZone()
+	jr.clock = wallClock{jr.Zone}
+	if jr.findJournal() {
+		jr.readPoints()
+		if jr.listReceivers() {
+			jr.recheckUserSpace()
+			jr.ReadAgentState(receiverCopies)
+			jr.state.Seen = jr.Seen
+			jr.buildInventory()
+			jr.readOperatorMessages()
+			jr.pinForRemotes()
+			jr.reportUnchecked()
 		} else {
-			g.readOperator() // a damaged journal may be why the list failed
+			jr.readOperatorMessages() // a damaged journal may be why the list failed
 		}
 	}
-	g.facts.Inventory.Observed = g.Observed
+	jr.state.Inventory.Observed = jr.Observed
 	if err := ctx.Err(); err != nil {
-		return g.facts, fmt.Errorf("reading the journal of %s: %w", target.Name, err)
+		return jr.state, fmt.Errorf("reading the journal of %s: %w", target.Name, err)
 	}
-	return g.facts, nil
+	return jr.state, nil
 }
 
-// gatherer collects the facts of one journal.
-type gatherer struct {
+// journalReader holds the working state of [ReadJournal].
+type journalReader struct {
 	observe.Gathering
-	clock     wallClock
-	facts     JournalFacts
-	marks     []mark
-	first     mark     // AMQJRNINF before the listing
-	published mq.Stamp // when the newest of AMQ7460 and AMQ7462 was sent; zero: not known
-	chain     chainOf
-	listed    map[recovery.SegmentID]Receiver
-	shelf     *shelf // what of the copies may stand for a receiver
+	clock        wallClock
+	state        JournalFacts
+	points       []recoveryPoint
+	firstReading recoveryPoint // AMQJRNINF before the listing
+	published    mq.Stamp      // when the newest AMQ7460 or AMQ7462 was sent; zero if unknown
+	chain        receiverChain
+	listed       map[recovery.SegmentID]Receiver
+	archive      *archiveIndex
 
-	stateless   bool // DISPLAY QMSTATUS was answered without a STATUS
-	remotesSeen bool // REMOTE_JOURNAL_INFO was answered
+	statusMissing bool // DISPLAY QMSTATUS returned no STATUS
+	remotesSeen   bool // REMOTE_JOURNAL_INFO was read
 }
 
-// table asks an SQL question and reads the answer.
-func (g *gatherer) table(text string, optional bool) (*mq.Table, bool) {
-	ask := g.Require
+// queryTable runs an SQL query and parses the response.
+func (jr *journalReader) queryTable(text string, optional bool) (*mq.Table, bool) {
+	send := jr.Require
 	if optional {
-		ask = g.Try
+		send = jr.Try
 	}
-	body, ok := ask(mq.SQL, text)
+	body, ok := send(mq.SQL, text)
 	if !ok {
 		return nil, false
 	}
 	t, err := mq.ReadTable(body)
 	if err != nil {
-		g.AddError(mq.Question{Language: mq.SQL, QueueManager: g.Target.Name, Text: text}, err)
+		jr.AddError(mq.Question{Language: mq.SQL, QueueManager: jr.Target.Name, Text: text}, err)
 		return nil, false
 	}
 	return t, true
+}
+
+// mqsIni records the library of each queue manager.
+const mqsIni = "/QIBM/UserData/mqm/mqs.ini"
+
+// simpleName matches the queue manager names whose library is QM plus the name (QMTEST
+// for TEST). For other names CRTMQM generates a unique library name.
+var simpleName = regexp.MustCompile(`^[A-Z0-9$#@]{1,8}$`)
+
+// findLibrary returns the queue manager library from the configuration, mqs.ini or the
+// naming convention, in that order.
+func (jr *journalReader) findLibrary() (string, bool) {
+	if jr.Target.Library != "" {
+		if !isObjectName(jr.Target.Library) {
+			jr.AddFinding(finding.LibraryUnknown, "the configured library %q is not a valid name", jr.Target.Library)
+			return "", false
+		}
+		return jr.Target.Library, jr.agreesWithIni(jr.Target.Library)
+	}
+	if body, ok := jr.Try(mq.File, mqsIni); ok {
+		library, err := iniLibrary(body, jr.Target.Name)
+		if err != nil {
+			jr.AddFinding(finding.LibraryUnknown, "%s: %v", mqsIni, err)
+			return "", false
+		}
+		return library, true
+	}
+	if simpleName.MatchString(jr.Target.Name) {
+		return "QM" + jr.Target.Name, true
+	}
+	jr.AddFinding(finding.LibraryUnknown, "no library is configured, %s could not be read, and the queue manager name does not imply library QM%s", mqsIni, jr.Target.Name)
+	return "", false
+}
+
+// agreesWithIni checks a configured library against mqs.ini, if that is readable. A
+// mismatch means that one of them belongs to another queue manager.
+func (jr *journalReader) agreesWithIni(configured string) bool {
+	body, ok := jr.Try(mq.File, mqsIni)
+	if !ok {
+		return true
+	}
+	if library, err := iniLibrary(body, jr.Target.Name); err == nil && library != configured {
+		jr.AddFinding(finding.LibraryUnknown, "library %s is configured or recorded, but %s has %s", configured, mqsIni, library)
+		return false
+	}
+	return true
+}
+
+// iniLibrary returns the Library of the QueueManager stanza with the given Name. It
+// tolerates uneven indentation and blanks around "=". A missing, invalid or conflicting
+// value is an error.
+func iniLibrary(body []byte, queueManager string) (string, error) {
+	var stanza, name, library string
+	var found []string
+	for line := range strings.Lines(string(body) + "\n\nend:\n") {
+		line = strings.TrimSpace(line)
+		key, value, setting := strings.Cut(line, "=")
+		switch {
+		case line == "" || line[0] == '#' || line[0] == ';':
+		case !setting && strings.HasSuffix(line, ":"):
+			if stanza == "QueueManager:" && name == queueManager {
+				found = append(found, library)
+			}
+			stanza, name, library = line, "", ""
+		case strings.TrimSpace(key) == "Name":
+			name = strings.TrimSpace(value)
+		case strings.TrimSpace(key) == "Library":
+			library = strings.TrimSpace(value)
+		}
+	}
+	found = slices.Compact(found)
+	switch {
+	case len(found) == 0:
+		return "", fmt.Errorf("no QueueManager stanza with Name=%s", queueManager)
+	case len(found) > 1:
+		return "", fmt.Errorf("the stanzas with Name=%s have different libraries: %s", queueManager, strings.Join(found, " and "))
+	case !isObjectName(found[0]):
+		return "", fmt.Errorf("the stanza with Name=%s has an invalid library %q", queueManager, found[0])
+	}
+	return found[0], nil
+}
+
+var journalName = regexp.MustCompile(`^AMQ[A-Z]JRN$`)
+
+// findJournal finds the queue manager's local journal. Its letter is not always A, and
+// the library may also hold a remote journal.
+func (jr *journalReader) findJournal() bool {
+	library, ok := jr.findLibrary()
+	if !ok {
+		return false
+	}
+	query := "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + library + "'"
+	t, ok := jr.queryTable(query, false)
+	if !ok {
+		return false
+	}
+	if missing := t.Missing("JOURNAL_NAME", "JOURNAL_LIBRARY"); len(missing) > 0 {
+		jr.AddError(mq.Question{Language: mq.SQL, QueueManager: jr.Target.Name, Text: query}, &mq.MissingColumnsError{Columns: missing})
+		return false
+	}
+	var local []mq.Row
+	for _, row := range t.Rows() {
+		isLocal := specialValue(row, "JOURNAL_TYPE") == "LOCAL" || !t.Has("JOURNAL_TYPE")
+		if row.Text("JOURNAL_LIBRARY") == library && journalName.MatchString(row.Text("JOURNAL_NAME")) && isLocal {
+			local = append(local, row)
+		}
+	}
+	if len(local) != 1 {
+		jr.AddFinding(finding.JournalUnknown, "library %s has %d local AMQxJRN journals; expected one", library, len(local))
+		return false
+	}
+	return jr.readJournalRow(local[0], library)
+}
+
+// specialValue returns a cell in upper case without the leading asterisk of a special
+// value such as *LOCAL, which the services may omit.
+func specialValue(row mq.Row, column string) string {
+	return strings.TrimPrefix(strings.ToUpper(row.Text(column)), "*")
+}
+
+// nonNullColumns always have a value in JOURNAL_INFO for a local journal with an attached
+// receiver. An older release may lack a column, but an empty cell indicates a truncated
+// row.
+var nonNullColumns = []string{
+	"ATTACHED_JOURNAL_RECEIVER_NAME", "ATTACHED_JOURNAL_RECEIVER_LIBRARY",
+	"NUMBER_JOURNAL_RECEIVERS", "NUMBER_REMOTE_JOURNALS",
+}
+
+func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
+	for _, column := range nonNullColumns {
+		if _, hasValue := row.Get(column); !hasValue && row.Has(column) {
+			jr.AddFinding(finding.FactsUnreadable, "QSYS2.JOURNAL_INFO: line %d: no %s of %s/%s", row.Line, column, library, row.Text("JOURNAL_NAME"))
+			return false
+		}
+	}
+	count, err := mq.ReadNumber(row, "NUMBER_JOURNAL_RECEIVERS")
+	remotes, err2 := mq.ReadNumber(row, "NUMBER_REMOTE_JOURNALS")
+	if err = errors.Join(err, err2); err != nil || count > 1<<31 || remotes > 1<<31 {
+		jr.AddFinding(finding.FactsUnreadable, "QSYS2.JOURNAL_INFO: line %d: %d receivers, %d remote journals: %v", row.Line, count, remotes, err)
+		return false
+	}
+	id := func(libraryColumn, nameColumn string) recovery.SegmentID {
+		return recovery.SegmentID{QueueManager: jr.Target.Name, Library: row.Text(libraryColumn), Name: row.Text(nameColumn)}
+	}
+	j := Journal{
+		Library:         library,
+		Name:            row.Text("JOURNAL_NAME"),
+		Attached:        id("ATTACHED_JOURNAL_RECEIVER_LIBRARY", "ATTACHED_JOURNAL_RECEIVER_NAME"),
+		MessageQueue:    id("MESSAGE_QUEUE_LIBRARY", "MESSAGE_QUEUE"),
+		SystemDeletes:   specialValue(row, "DELETE_RECEIVER_OPTION") == "YES",
+		SizeOption:      specialValue(row, "RECEIVER_MAXIMUM_SIZE"),
+		Receivers:       int(count),
+		RemoteJournals:  int(remotes),
+		hasDeleteOption: row.Has("DELETE_RECEIVER_OPTION"),
+	}
+	if !row.Has("NUMBER_REMOTE_JOURNALS") {
+		j.RemoteJournals = -1
+	}
+	jr.state.Journal = j
+	jr.state.Inventory.Incarnation = library + "/" + j.Name
+	return true
+}
+
+// pinForRemotes pins every receiver while a remote journal is inactive, lagging or in an
+// unknown state. The system would refuse the delete or raise inquiry CPA705E.
+func (jr *journalReader) pinForRemotes() {
+	reason := jr.remoteBehind()
+	segments := jr.state.Inventory.Segments
+	for i := range segments {
+		switch state := segments[i].State; {
+		case state == recovery.Absent || state == recovery.Empty:
+		case reason != "":
+			segments[i].Pin = reason
+		case jr.state.Journal.RemoteJournals < 0 && !jr.remotesSeen && state != recovery.Saved && state != recovery.Freed:
+			segments[i].Pin = "never saved, and it is unknown whether a remote journal needs it: the delete " +
+				"option that ignores the missing save also ignores remote journals"
+		}
+	}
+}
+
+// remoteBehind explains why a remote journal may still need receivers, or returns "".
+func (jr *journalReader) remoteBehind() string {
+	j := jr.state.Journal
+	t, ok := jr.queryTable(fmt.Sprintf("QSYS2.REMOTE_JOURNAL_INFO SOURCE_JOURNAL_LIBRARY='%s' SOURCE_JOURNAL='%s'", j.Library, j.Name), true)
+	if !ok {
+		if j.RemoteJournals > 0 {
+			return fmt.Sprintf("%d remote journals are defined, and their state is unknown", j.RemoteJournals)
+		}
+		return "" // no sign of any remote journal
+	}
+	jr.remotesSeen = true
+	found := 0
+	for _, row := range t.Rows() {
+		if !row.Is("SOURCE_JOURNAL_LIBRARY", j.Library) || !row.Is("SOURCE_JOURNAL", j.Name) {
+			continue
+		}
+		found++
+		if reason := rowBehind(row); reason != "" {
+			return reason
+		}
+	}
+	if found < j.RemoteJournals {
+		jr.AddFinding(finding.ListIncomplete, "%d remote journals are listed, but %s/%s has %d", found, j.Library, j.Name, j.RemoteJournals)
+	}
+	return ""
+}
+
+// rowBehind explains why one remote journal may lack entries, or returns "". Any non-zero
+// lag counts, whatever its unit.
+func rowBehind(row mq.Row) string {
+	name := "remote journal on " + row.Text("REMOTE_DATABASE_NAME")
+	switch state := specialValue(row, "REMOTE_JOURNAL_STATE"); state {
+	case "ACTIVE":
+	case "":
+		return name + " is in an unknown state and may not have received it"
+	default:
+		return fmt.Sprintf("%s is %s, and may not have received it", name, strings.ToLower(state))
+	}
+	for _, column := range []string{"ESTIMATED_TIME_BEHIND", "NUMBER_ENTRIES_BEHIND", "ENTRIES_BEHIND"} {
+		if behind, ok := row.Get(column); ok && strings.Trim(behind, "0.") != "" {
+			return fmt.Sprintf("%s is behind (%s %s)", name, strings.ToLower(column), behind)
+		}
+	}
+	return ""
+}
+
+// optionalChecks maps the prefix of each optional query to a description of what it
+// checks.
+var optionalChecks = []struct{ prefix, description string }{
+	{"DISPLAY QMSTATUS", "whether the queue manager is running (DISPLAY QMSTATUS)"},
+	{"QSYS2.MESSAGE_QUEUE_INFO", "AMQ7460 and AMQ7462, and whether a recovery missed an entry (AMQ7432), no " +
+		"receiver could be attached (CPI70E3), journaling has stopped (CPA7090) or " +
+		"a job is waiting (CPA7025, CPA705E) (MESSAGE_QUEUE_INFO)"},
+}
+
+// reportUnchecked lists the skipped checks in one finding. It does not affect the
+// verdicts.
+func (jr *journalReader) reportUnchecked() {
+	var list []string
+	for _, c := range optionalChecks {
+		for _, u := range jr.Failures {
+			if !strings.HasPrefix(u.Text, c.prefix) {
+				continue
+			}
+			if u.Reason != "" {
+				list = append(list, c.description+": "+u.Reason)
+			} else {
+				list = append(list, c.description)
+			}
+			break
+		}
+	}
+	if jr.statusMissing {
+		list = append(list, "whether the queue manager is running: DISPLAY QMSTATUS returned no STATUS")
+	}
+	if !jr.state.Journal.hasDeleteOption {
+		list = append(list, "whether the system deletes receivers itself (DELETE_RECEIVER_OPTION)")
+	}
+	if jr.state.Journal.RemoteJournals < 0 && !jr.remotesSeen {
+		list = append(list, "whether a remote journal still needs receivers (NUMBER_REMOTE_JOURNALS, REMOTE_JOURNAL_INFO)")
+	}
+	if jr.state.Journal.Receivers == 0 {
+		list = append(list, "how many receivers the journal has (NUMBER_JOURNAL_RECEIVERS)")
+	}
+	if jr.Observed.IsZero() {
+		list = append(list, "whether a recovery point is in the future: the responses have no time (CLOCK)")
+	}
+	if len(list) > 0 {
+		jr.AddFinding(finding.NotChecked, "not checked: %s", strings.Join(list, "; "))
+	}
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// journalCase changes a good system and says what becomes of it.
+// journalCase is a system and the expected result of observing it.
 type journalCase struct {
 	name     string
-	system   *system
-	strategy recovery.Strategy // none: conservative
-	goes     string
-	open     string // codes
-	line     string // not compared when empty
-	needs    string // likewise
+	system   *fakeSystem
+	strategy recovery.Strategy // default: conservative
+	deletes  string
+	findings string // space-separated codes
+	timeline string // not compared if empty
+	points   string // likewise
 }
 
 func runCases(t *testing.T, tests []journalCase) {
@@ -31,33 +31,33 @@ func runCases(t *testing.T, tests []journalCase) {
 			if strategy == recovery.NoStrategy {
 				strategy = recovery.Conservative
 			}
-			if got := test.system.goesShort(t, strategy); got != test.goes {
-				t.Errorf("goes %q, want %q", got, test.goes)
+			if got := test.system.formatDeletions(t, strategy); got != test.deletes {
+				t.Errorf("deletes %q, want %q", got, test.deletes)
 			}
-			test.system.spaces = 0
-			facts := test.system.read(t)
-			if got := open(facts); got != test.open {
-				t.Errorf("open %q, want %q", got, test.open)
+			test.system.userSpaceReads = 0
+			state := test.system.read(t)
+			if got := findingCodes(state); got != test.findings {
+				t.Errorf("findings %q, want %q", got, test.findings)
 			}
-			if got := lineOf(facts); test.line != "" && got != test.line {
-				t.Errorf("line %s, want %s", got, test.line)
+			if got := formatTimeline(state); test.timeline != "" && got != test.timeline {
+				t.Errorf("timeline %s, want %s", got, test.timeline)
 			}
-			if got := needsOf(facts); test.needs != "" && got != test.needs {
-				t.Errorf("needs %s, want %s", got, test.needs)
+			if got := formatPoints(state); test.points != "" && got != test.points {
+				t.Errorf("points %s, want %s", got, test.points)
 			}
 			if t.Failed() {
-				t.Log(facts.Inventory.Open)
+				t.Log(state.Inventory.Open)
 			}
 		})
 	}
 }
 
-const good = "006 delete, 007 delete"
+const defaultDeletes = "006 delete, 007 delete"
 
-// rowStarting is the line of the receivers of full that begins so.
-func rowStarting(t *testing.T, prefix string) string {
+// rowWithPrefix returns the receiver row of fullSystem that starts with prefix.
+func rowWithPrefix(t *testing.T, prefix string) string {
 	t.Helper()
-	for line := range strings.Lines(full().answers["receivers"]) {
+	for line := range strings.Lines(fullSystem().responses["receivers"]) {
 		if strings.HasPrefix(line, prefix) {
 			return line
 		}
@@ -66,67 +66,239 @@ func rowStarting(t *testing.T, prefix string) string {
 	return ""
 }
 
-// row is what full says of a receiver of its journal.
-func row(t *testing.T, number string) string {
+// receiverRow returns the row of fullSystem for the receiver with these last three
+// digits.
+func receiverRow(t *testing.T, number string) string {
 	t.Helper()
-	return rowStarting(t, "LIBA,AMQA000"+number)
+	return rowWithPrefix(t, "LIBA,AMQA000"+number)
 }
 
 func TestCompleteness(t *testing.T) {
-	noJournal := func(s *system) *system {
-		return s.edited(t, "receivers", "JOURNAL_LIBRARY,JOURNAL_NAME", "X,Y").edited(t, "receivers", rowStarting(t, "LIBA,AMQB000003"), "")
+	noJournal := func(s *fakeSystem) *fakeSystem {
+		return s.edited(t, "receivers", "JOURNAL_LIBRARY,JOURNAL_NAME", "X,Y").edited(t, "receivers", rowWithPrefix(t, "LIBA,AMQB000003"), "")
 	}
 	runCases(t, []journalCase{
-		{name: "as many as the journal says", system: full(), goes: good},
-		{name: "fewer than it says", system: full().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,6,1"), open: "list-incomplete"},
-		{name: "more: one came since", system: full().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), goes: good},
-		{name: "more, and no journal beside them", system: noJournal(full()).edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), open: "facts-unreadable"},
-		{name: "no journal beside them, and as many", system: noJournal(full()), goes: good},
-		{name: "the attached one is not listed", system: full().edited(t, "journal", "AMQA000010,LIBA", "AMQA000011,LIBA"), open: "list-incomplete"},
-		{name: "the attached one is in another library", system: full().edited(t, "journal", "AMQA000010,LIBA", "AMQA000010,LIBB"), open: "list-incomplete"},
-		{name: "none is listed", system: full().with("receivers", strings.SplitAfter(full().answers["receivers"], "\n")[0]), open: "list-incomplete"},
-		{name: "one that was never attached does not make up for one that is missing",
-			system: full().edited(t, "receivers", row(t, "007"), "LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"), open: "list-incomplete chain-break"},
-		{name: "one that was never attached is left alone", system: full().edited(t, "receivers", row(t, "006"), row(t, "006")+"LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"),
-			goes: good, line: "006 007 008 009 010 011"},
-		{name: "nothing is attached", system: full().edited(t, "receivers", "ATTACHED", "ONLINE"), open: "attached-unknown"},
-		{name: "two are attached", system: full().edited(t, "receivers", "ONLINE", "ATTACHED"), open: ""},
-		{name: "an older one is attached", system: full().edited(t, "receivers", "AMQAJRN,ATTACHED", "AMQAJRN,FREED").edited(t, "receivers", "ONLINE", "ATTACHED"), open: "attached-unknown"},
-		{name: "a break in what is not needed", system: full().edited(t, "receivers", row(t, "007"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
-			goes: "006 delete", open: "chain-break", line: "006 [007] 008 009 010"},
-		{name: "a break in what is needed", system: full().edited(t, "receivers", row(t, "009"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
-			open: "chain-break", line: "006 007 008 [009] 010"},
+		{name: "count matches", system: fullSystem(), deletes: defaultDeletes},
+		{name: "fewer than the count", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,6,1"), findings: "list-incomplete"},
+		{name: "more than the count: one attached since", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), deletes: defaultDeletes},
+		{name: "more than the count, no journal columns", system: noJournal(fullSystem()).edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), findings: "facts-unreadable"},
+		{name: "count matches, no journal columns", system: noJournal(fullSystem()), deletes: defaultDeletes},
+		{name: "the attached one is not listed", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000011,LIBA"), findings: "list-incomplete"},
+		{name: "the attached one is in another library", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000010,LIBB"), findings: "list-incomplete"},
+		{name: "none is listed", system: fullSystem().with("receivers", strings.SplitAfter(fullSystem().responses["receivers"], "\n")[0]), findings: "list-incomplete"},
+		{name: "an empty receiver does not replace a missing one",
+			system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"), findings: "list-incomplete chain-break"},
+		{name: "an empty receiver is kept", system: fullSystem().edited(t, "receivers", receiverRow(t, "006"), receiverRow(t, "006")+"LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"),
+			deletes: defaultDeletes, timeline: "006 007 008 009 010 011"},
+		{name: "nothing is attached", system: fullSystem().edited(t, "receivers", "ATTACHED", "ONLINE"), findings: "attached-unknown"},
+		{name: "two are attached", system: fullSystem().edited(t, "receivers", "ONLINE", "ATTACHED"), findings: ""},
+		{name: "an older one is attached", system: fullSystem().edited(t, "receivers", "AMQAJRN,ATTACHED", "AMQAJRN,FREED").edited(t, "receivers", "ONLINE", "ATTACHED"), findings: "attached-unknown"},
+		{name: "a break before the needed range", system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
+			deletes: "006 delete", findings: "chain-break", timeline: "006 [007] 008 009 010"},
+		{name: "a break in the needed range", system: fullSystem().edited(t, "receivers", receiverRow(t, "009"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
+			findings: "chain-break", timeline: "006 007 008 [009] 010"},
 	})
 }
 
-// A system that has none of the SQL services says so in one finding each.
-func TestWithoutServices(t *testing.T) {
-	s := &system{answers: map[string]string{"ini": full().answers["ini"]}, errors: map[string]string{"journal": "SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.\nmore"}}
-	facts := s.read(t)
-	if open(facts) != "sql-service-missing" || !strings.Contains(facts.Inventory.Open[0].Text, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
-		t.Errorf("%v", facts.Inventory.Open)
+func TestSQLServiceMissing(t *testing.T) {
+	s := &fakeSystem{responses: map[string]string{"ini": fullSystem().responses["ini"]}, errors: map[string]string{"journal": "SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.\nmore"}}
+	state := s.read(t)
+	if findingCodes(state) != "sql-service-missing" || !strings.Contains(state.Inventory.Open[0].Text, "SQL QM1: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='LIBA': SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.") {
+		t.Errorf("%v", state.Inventory.Open)
 	}
 }
 
-// Every kind of error that an asker gives keeps everything, and an ended
-// context is returned.
-func TestAskerErrors(t *testing.T) {
+// Each querier error becomes a critical finding. Cancellation is returned as an error.
+func TestQuerierErrors(t *testing.T) {
 	for want, err := range map[finding.Code]error{
 		finding.NotAnswered:     &mq.NotAnswered{},
 		finding.FactsUnreadable: &mq.TimedOut{After: time.Second},
 		finding.ServiceMissing:  &mq.Failed{Body: []byte("SQL0206")},
 	} {
-		s := full()
-		s.refuse = err
-		target := theTarget
+		s := fullSystem()
+		s.err = err
+		target := testTarget
 		target.Library = "LIBA"
-		if facts := s.readAs(t, target); open(facts) != string(want) {
-			t.Errorf("%v: %s", err, open(facts))
+		if state := s.readAs(t, target); findingCodes(state) != string(want) {
+			t.Errorf("%v: %s", err, findingCodes(state))
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := ReadJournal(ctx, full(), theTarget); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "QM1") {
+	if _, err := ReadJournal(ctx, fullSystem(), testTarget); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "QM1") {
 		t.Errorf("%v", err)
+	}
+}
+
+func TestRemoteJournals(t *testing.T) {
+	remote := func(rows string) *fakeSystem {
+		return fullSystem().with("remote", "SOURCE_JOURNAL_LIBRARY,SOURCE_JOURNAL,REMOTE_DATABASE_NAME,REMOTE_JOURNAL_STATE,ESTIMATED_TIME_BEHIND\n"+rows)
+	}
+	uncounted := minimalSystem().edited(t, "journal", ",NUMBER_REMOTE_JOURNALS", "").edited(t, "journal", ",5,0", ",5")
+	none := fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,0")
+	runCases(t, []journalCase{
+		{name: "active and not behind", system: fullSystem(), deletes: defaultDeletes},
+		{name: "without the asterisk", system: remote("LIBA,AMQAJRN,R,ACTIVE,0.000\n"), deletes: defaultDeletes},
+		{name: "lag not reported", system: remote("LIBA,AMQAJRN,R,*ACTIVE,\n"), deletes: defaultDeletes},
+		{name: "behind", system: remote("LIBA,AMQAJRN,R,*ACTIVE,12\n")},
+		{name: "inactive", system: remote("LIBA,AMQAJRN,R,*INACTIVE,0\n")},
+		{name: "state not known", system: remote("LIBA,AMQAJRN,R,,0\n")},
+		{name: "one of two is behind", system: remote("LIBA,AMQAJRN,R,*ACTIVE,0\nLIBA,AMQAJRN,S,*CTLINACT,0\n")},
+		{name: "one of two is not listed", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,2"), findings: "list-incomplete"},
+		{name: "those of another journal", system: remote("LIBA,AMQBJRN,R,*INACTIVE,0\nLIBA,AMQAJRN,R,*ACTIVE,0\n"), deletes: defaultDeletes},
+		{name: "no response", system: fullSystem().without("remote")},
+		{name: "query fails", system: fullSystem().failing("remote", "SQL0204")},
+		{name: "there are none", system: none.without("remote"), deletes: defaultDeletes},
+		{name: "the journal says there are none, the service shows one", system: none.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
+		{name: "there are none", system: none.without("remote"), deletes: defaultDeletes},
+		{name: "existence unknown: unsaved receivers are held", system: uncounted, deletes: "006 delete", findings: "mark-by-time"},
+		{name: "count unknown, one is behind", system: uncounted.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "mark-by-time"},
+	})
+}
+
+const journalHeader = "JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TYPE\n"
+
+func TestFindJournal(t *testing.T) {
+	tests := []struct {
+		name    string
+		system  *fakeSystem
+		library string // configured
+		journal string // expected; empty if none
+		code    finding.Code
+	}{
+		{"mqs.ini", fullSystem(), "", "LIBA/AMQAJRN", ""},
+		{"configured", fullSystem().without("ini"), "LIBA", "LIBA/AMQAJRN", ""},
+		{"configured, and mqs.ini differs", fullSystem().edited(t, "ini", "LIBA", "LIBZ"), "LIBA", "", finding.LibraryUnknown},
+		{"configured, and mqs.ini is missing", fullSystem().without("ini"), "LIBA", "LIBA/AMQAJRN", ""},
+		{"configured name is invalid", fullSystem(), "LIBA' OR '1'='1", "", finding.LibraryUnknown},
+		{"mqs.ini without the queue manager", fullSystem().edited(t, "ini", "Name = QM1", "Name = QM3"), "", "", finding.LibraryUnknown},
+		{"mqs.ini is case-sensitive", fullSystem().edited(t, "ini", "Name = QM1", "Name = qm1"), "", "", finding.LibraryUnknown},
+		{"mqs.ini without a library", fullSystem().edited(t, "ini", "Library  =  LIBA", "# Library=LIBA"), "", "", finding.LibraryUnknown},
+		{"mqs.ini with an invalid library", fullSystem().edited(t, "ini", "LIBA", "LIB A"), "", "", finding.LibraryUnknown},
+		{"mqs.ini with two libraries", fullSystem().with("ini", "QueueManager:\nName=QM1\nLibrary=LIBA\nQueueManager:\nName=QM1\nLibrary=LIBB\n"), "", "", finding.LibraryUnknown},
+		{"mqs.ini with the stanza twice", fullSystem().with("ini", "QueueManager:\nName=QM1\nLibrary=LIBA\nQueueManager:\nName=QM1\nLibrary=LIBA\n"), "", "LIBA/AMQAJRN", ""},
+		{"mqs.ini with CRLF and tabs", fullSystem().with("ini", "; x\r\n\tQueueManager:\r\n\tLibrary=LIBA\r\n\tName\t= QM1\r\n"), "", "LIBA/AMQAJRN", ""},
+		{"another stanza with that name", fullSystem().with("ini", "ServiceComponent:\nName=QM1\nLibrary=LIBA\n"), "", "", finding.LibraryUnknown},
+		{"mqs.ini empty", fullSystem().with("ini", ""), "", "", finding.LibraryUnknown},
+		{"by convention", fullSystem().without("ini").edited(t, "journal", ",LIBA,*LOCAL", ",QMQM1,*LOCAL"), "", "QMQM1/AMQAJRN", ""},
+		{"by convention, mqs.ini unreadable", fullSystem().failing("ini", "CPFA09C").edited(t, "journal", ",LIBA,*LOCAL", ",QMQM1,*LOCAL"), "", "QMQM1/AMQAJRN", ""},
+		{"by convention, and no journal there", fullSystem().without("ini"), "", "", finding.JournalUnknown},
+		{"one local", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
+		{"without the asterisk", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,LOCAL\n"), "", "LIBA/AMQAJRN", ""},
+		{"letter B", fullSystem().with("journal", journalHeader+"AMQBJRN,LIBA,LOCAL\n"), "", "LIBA/AMQBJRN", ""},
+		{"local beside remote", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\nAMQBJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQBJRN", ""},
+		{"two local", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\nAMQBJRN,LIBA,*LOCAL\n"), "", "", finding.JournalUnknown},
+		{"remote alone", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\n"), "", "", finding.JournalUnknown},
+		{"none", fullSystem().with("journal", journalHeader), "", "", finding.JournalUnknown},
+		{"no type column", fullSystem().with("journal", "JOURNAL_NAME,JOURNAL_LIBRARY\nAMQAJRN,LIBA\n"), "", "LIBA/AMQAJRN", ""},
+		{"type left empty", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,\n"), "", "", finding.JournalUnknown},
+		{"no type column, two journals", fullSystem().with("journal", "JOURNAL_NAME,JOURNAL_LIBRARY\nAMQAJRN,LIBA\nAMQBJRN,LIBA\n"), "", "", finding.JournalUnknown},
+		{"of another library", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBB,*LOCAL\n"), "", "", finding.JournalUnknown},
+		{"other journals do not count", fullSystem().with("journal", journalHeader+"QSQJRN,LIBA,*LOCAL\nAMQAJRN2,LIBA,*LOCAL\nAMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
+		{"no column of libraries", fullSystem().with("journal", "JOURNAL_NAME\nAMQAJRN\n"), "", "", finding.ServiceMissing},
+		{"invalid count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,five,1"), "", "", finding.FactsUnreadable},
+		{"count too large", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,99999999999,1"), "", "", finding.FactsUnreadable},
+		{"invalid remote journal count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,-1"), "", "", finding.FactsUnreadable},
+		{"half a row: no count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,,1"), "", "", finding.FactsUnreadable},
+		{"half a row: no attached receiver", fullSystem().edited(t, "journal", "AMQA000010,LIBA", ",LIBA"), "", "", finding.FactsUnreadable},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			target := testTarget
+			target.Library = test.library
+			state := test.system.readAs(t, target)
+			if got := state.Inventory.Incarnation; got != test.journal {
+				t.Errorf("journal %q, want %q: %v", got, test.journal, state.Inventory.Open)
+			}
+			if test.code != "" && (len(state.Inventory.Open) != 1 || state.Inventory.Open[0].Code != test.code || !strings.HasPrefix(state.Inventory.Open[0].Text, "QM1: ")) {
+				t.Errorf("findings %v, want %s", state.Inventory.Open, test.code)
+			}
+			if test.journal == "" && len(state.Inventory.Segments) > 0 {
+				t.Errorf("%d segments without a journal", len(state.Inventory.Segments))
+			}
+		})
+	}
+}
+
+// The library cannot be derived from these names.
+func TestUnconventionalName(t *testing.T) {
+	for _, name := range []string{"saturn.queue.manager", "qm1", "NINELONGS", "A.B", ""} {
+		state := fullSystem().without("ini").readAs(t, mq.Target{Name: name, Platform: mq.IBMi})
+		if !hasCode(state, finding.LibraryUnknown) {
+			t.Errorf("%q: %v", name, state.Inventory.Open)
+		}
+	}
+}
+
+func TestJournalAttributes(t *testing.T) {
+	j := fullSystem().read(t).Journal
+	if j.Library != "LIBA" || j.Name != "AMQAJRN" || j.Attached.Name != "AMQA000010" || j.MessageQueue.String() != "QSYS/QSYSOPR" ||
+		j.SystemDeletes || j.SizeOption != "MAXOPT2" || j.Receivers != 5 || j.RemoteJournals != 1 {
+		t.Errorf("%+v", j)
+	}
+	j = fullSystem().edited(t, "journal", "NO,MAXOPT2", "*YES,*MAXOPT3").read(t).Journal
+	if !j.SystemDeletes || j.SizeOption != "MAXOPT3" {
+		t.Errorf("%+v", j)
+	}
+	if j = minimalSystem().read(t).Journal; j.RemoteJournals != 0 || j.Receivers != 5 {
+		t.Errorf("%+v", j)
+	}
+}
+
+func TestZone(t *testing.T) {
+	target := testTarget
+	target.Zone = "Europe/Berlin"
+	state := fullSystem().readAs(t, target)
+	if state.Inventory.Observed.Location().String() != "Europe/Berlin" || len(state.Inventory.Open) > 0 {
+		t.Errorf("%v, %v", state.Inventory.Observed, state.Inventory.Open)
+	}
+	target.Zone = "Europe/Atlantis"
+	if state = fullSystem().readAs(t, target); findingCodes(state) != "facts-unreadable" {
+		t.Errorf("%v", state.Inventory.Open)
+	}
+}
+
+// notCheckedText returns the text of the not-checked finding.
+func notCheckedText(state JournalFacts) string {
+	for _, f := range state.Inventory.Open {
+		if f.Code == finding.NotChecked {
+			return f.Text
+		}
+	}
+	return ""
+}
+
+// A skipped optional check is reported and does not block deletion.
+func TestUnchecked(t *testing.T) {
+	tests := []struct {
+		name   string
+		system *fakeSystem
+		want   string // substring of the finding; empty if none
+	}{
+		{"everything is answered", fullSystem(), ""},
+		{"status", fullSystem().without("status"), "DISPLAY QMSTATUS"},
+		{"a status that failed", fullSystem().failing("status", "AMQ9999"), "AMQ9999"},
+		{"a status without STATUS", fullSystem().with("status", "QMNAME(QM1)\n"), "returned no STATUS"},
+		{"messages that failed", fullSystem().failing("messages", "SQL0551"), "SQL0551"},
+		{"messages", fullSystem().without("messages"), "AMQ7432"},
+		{"the operator's messages", fullSystem().without("operator"), "CPI70E3"},
+		{"delete option", fullSystem().edited(t, "journal", "DELETE_RECEIVER_OPTION", "OTHER"), "DELETE_RECEIVER_OPTION"},
+		{"number of receivers", fullSystem().edited(t, "journal", "NUMBER_JOURNAL_RECEIVERS", "OTHER"), "NUMBER_JOURNAL_RECEIVERS"},
+		{"remote journals", fullSystem().edited(t, "journal", "NUMBER_REMOTE_JOURNALS", "OTHER").without("remote"), "REMOTE_JOURNAL_INFO"},
+		{"remote journals, by their own service", fullSystem().edited(t, "journal", "NUMBER_REMOTE_JOURNALS", "OTHER"), ""},
+	}
+	for _, test := range tests {
+		state := test.system.read(t)
+		if got := notCheckedText(state); (test.want == "") != (got == "") || !strings.Contains(got, test.want) {
+			t.Errorf("%s: %q, want %q in it", test.name, got, test.want)
+		}
+		if worst, _ := finding.Worst(state.Inventory.Open); worst == finding.Critical {
+			t.Errorf("%s: %+v", test.name, state.Inventory.Open)
+		}
+	}
+	clockless := fullSystem()
+	clockless.at = time.Time{}
+	if got := notCheckedText(clockless.read(t)); !strings.Contains(got, "CLOCK") {
+		t.Errorf("without a clock: %q", got)
 	}
 }

@@ -16,33 +16,33 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// world is a journal as it really is: what happened when, by a clock that
-// never goes back. The system shows only its wall clock.
-type world struct {
-	attached []time.Time // real times, rising; the last receiver is attached still
-	states   []string    // words of the system; the last is ATTACHED
+// model is the true history of a journal, in real time. Its responses show only
+// wall-clock times.
+type model struct {
+	attached []time.Time // real attach times, increasing; the last receiver is still attached
+	states   []string    // statuses; the last is ATTACHED
 	present  []bool      // on the system
 	stored   []bool      // a verified copy is in the store
 	restart  int         // receiver that holds the restart entry
 	media    int
-	marks    [2]time.Time // real times of both entries
+	entries  [2]time.Time // real times of the restart and media entries
 	now      time.Time
 
-	local  func(time.Time) time.Time // the wall clock, as if it were UTC
-	zone   string                    // empty: not told
-	named  bool                      // MQ names receivers
-	timed  bool                      // MQ gives times
-	linked bool                      // receivers name their neighbours; else the answer is sorted by attach time
-	shared bool                      // AMQ7460 and AMQ7462 are on the queue
+	local       func(time.Time) time.Time // the wall clock, as if it were UTC
+	zone        string                    // empty if not configured
+	named       bool                      // MQ names receivers
+	timed       bool                      // MQ reports times
+	linked      bool                      // receivers have links; otherwise the response is sorted by attach time
+	hasMessages bool                      // AMQ7460 and AMQ7462 are on the queue
 
 	numbered bool          // receivers and copies have sequence numbers
-	parted   int           // the receiver with which another life of the queue manager begins that the store has too
-	shift    time.Duration // by which that attached its later receivers at other times; 0: there is none
+	forkAt   int           // the receiver at which another incarnation in the store diverges
+	shift    time.Duration // offset of that incarnation's later attach times; 0 if there is none
 }
 
-// ends are places and the day before summer time ends there in 2026: in the
-// night, at midnight, by half an hour, by two hours.
-var ends = []struct {
+// dstEnds lists zones with the day before daylight saving ends in 2026: at night, at
+// midnight, by half an hour and by two hours.
+var dstEnds = []struct {
 	zone string
 	day  time.Time
 }{
@@ -53,13 +53,13 @@ var ends = []struct {
 	{"Antarctica/Troll", time.Date(2026, 10, 24, 12, 0, 0, 0, time.UTC)},
 }
 
-// drawWorld draws a journal. Clocks are of three kinds: one whose zone is
-// told, one whose zone is not, both every other time over the end of summer
-// time, and one that was set back by hand. What no attach time shows of that
-// only names can see through.
-func drawWorld(t *rapid.T) world {
-	w := world{named: true, timed: true, linked: rapid.IntRange(0, 3).Draw(t, "linked") > 0, shared: rapid.Bool().Draw(t, "messages")}
-	place := rapid.SampledFrom(ends).Draw(t, "place")
+// drawModel draws a journal with one of three clocks: a configured zone, an unknown zone
+// (both cross the end of daylight saving half of the time), or a clock that was set back
+// manually. If no attach time reveals a manual step, MQ reports names, since nothing else
+// could detect it.
+func drawModel(t *rapid.T) model {
+	w := model{named: true, timed: true, linked: rapid.IntRange(0, 3).Draw(t, "linked") > 0, hasMessages: rapid.Bool().Draw(t, "messages")}
+	place := rapid.SampledFrom(dstEnds).Draw(t, "place")
 	location, err := time.LoadLocation(place.zone)
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +76,7 @@ func drawWorld(t *rapid.T) world {
 		at = at.Add(30*time.Second + time.Duration(spread(rapid.Uint64().Draw(t, "life"))%(5*3600))*time.Second)
 	}
 	w.now = at
-	byHand := false
+	manualStep := false
 	switch rapid.IntRange(0, 2).Draw(t, "clock") {
 	case 0:
 		w.local, w.zone = zoned, place.zone
@@ -85,7 +85,7 @@ func drawWorld(t *rapid.T) world {
 		w.local = zoned
 		w.named = rapid.Bool().Draw(t, "named")
 	case 2:
-		byHand = true
+		manualStep = true
 		step := w.attached[0].Add(time.Duration(rapid.IntRange(0, int(w.now.Sub(w.attached[0])/time.Second)).Draw(t, "step at")) * time.Second)
 		back := time.Duration(rapid.IntRange(1, 5*3600).Draw(t, "step")) * time.Second
 		w.local = func(r time.Time) time.Time {
@@ -94,64 +94,62 @@ func drawWorld(t *rapid.T) world {
 			}
 			return r.Add(-back)
 		}
-		w.named = !w.shown() || rapid.Bool().Draw(t, "named")
+		w.named = !w.stepVisible() || rapid.Bool().Draw(t, "named")
 	}
 	if w.named && rapid.IntRange(0, 4).Draw(t, "untimed") == 0 {
-		w.timed = false // AMQJRNINF has a time always; the messages may lack it
+		w.timed = false // AMQJRNINF always has a time; the messages may not
 	}
 	w.drawStates(t, n)
-	w.drawOtherLife(t, n)
-	w.marks[0] = w.drawEntry(t, "restart")
-	w.marks[1] = w.drawEntry(t, "media")
-	w.restart, w.media = w.holder(w.marks[0]), w.holder(w.marks[1])
-	if byHand {
-		// A name sees through any step; ten asterisks leave a time alone,
-		// which a step that no attach time shows makes worthless
-		// (docs/limits.md).
+	w.drawOtherIncarnation(t, n)
+	w.entries[0] = w.drawEntry(t, "restart")
+	w.entries[1] = w.drawEntry(t, "media")
+	w.restart, w.media = w.holder(w.entries[0]), w.holder(w.entries[1])
+	if manualStep {
+		// A deleted receiver is reported by time alone, which a hidden clock step
+		// invalidates (docs/limits.md).
 		w.present[w.restart], w.present[w.media] = true, true
 	}
 	return w
 }
 
-func (w *world) drawStates(t *rapid.T, n int) {
-	gone := max(0, rapid.IntRange(-n, n-1).Draw(t, "gone"))
+func (w *model) drawStates(t *rapid.T, n int) {
+	deleted := max(0, rapid.IntRange(-n, n-1).Draw(t, "gone"))
 	odd := rapid.IntRange(0, 3).Draw(t, "odd states") == 0
-	words := []string{"SAVED", "SAVED", "SAVED", "ONLINE"}
+	statuses := []string{"SAVED", "SAVED", "SAVED", "ONLINE"}
 	if odd {
-		words = append(words, "FREED", "PARTIAL", "GESICHERT")
+		statuses = append(statuses, "FREED", "PARTIAL", "GESICHERT")
 	}
 	for i := range n {
 		state := "ATTACHED"
 		if i < n-1 {
-			state = rapid.SampledFrom(words).Draw(t, "state")
+			state = rapid.SampledFrom(statuses).Draw(t, "state")
 		}
 		w.states = append(w.states, state)
-		w.present = append(w.present, i >= gone)
+		w.present = append(w.present, i >= deleted)
 		w.stored = append(w.stored, i < n-1 && rapid.IntRange(0, 9).Draw(t, "stored") < 7)
 	}
-	if hole := rapid.IntRange(0, 9*n).Draw(t, "hole"); hole > gone && hole < n-1 {
+	if hole := rapid.IntRange(0, 9*n).Draw(t, "hole"); hole > deleted && hole < n-1 {
 		w.present[hole] = false
 	}
 }
 
-// drawOtherLife draws a state to which the queue manager was put back: up to
-// the receiver that was attached then both lives are one. Or nothing is shared,
-// and it was made anew under the same name.
-func (w *world) drawOtherLife(t *rapid.T, n int) {
+// drawOtherIncarnation draws a second incarnation. It shares the receivers up to forkAt,
+// after a restore, or none, if the queue manager was re-created.
+func (w *model) drawOtherIncarnation(t *rapid.T, n int) {
 	w.numbered = rapid.Bool().Draw(t, "numbered")
-	if !rapid.Bool().Draw(t, "other life") {
+	if !rapid.Bool().Draw(t, "other incarnation") {
 		return
 	}
-	w.parted = rapid.IntRange(-1, n-1).Draw(t, "parted")
+	w.forkAt = rapid.IntRange(-1, n-1).Draw(t, "parted")
 	w.shift = time.Duration(2+spread(rapid.Uint64().Draw(t, "shift"))%(8*3600)) * time.Second
 	if rapid.Bool().Draw(t, "earlier") {
 		w.shift = -w.shift
 	}
 }
 
-// otherLife gives the manifests of the other life: the same names, and numbers
-// that are the same too where the same was done.
-func (w *world) otherLife(b *strings.Builder) {
+// writeOtherManifests writes the manifests of the other incarnation, which has the same
+// names and sequence numbers.
+func (w *model) writeOtherManifests(b *strings.Builder) {
 	if w.shift == 0 {
 		return
 	}
@@ -160,30 +158,30 @@ func (w *world) otherLife(b *strings.Builder) {
 		if i < len(w.attached) {
 			at = w.attached[i]
 		}
-		if i > w.parted {
+		if i > w.forkAt {
 			at = at.Add(w.shift)
 		}
 		return w.local(at).Truncate(time.Second)
 	}
-	for i := max(w.parted, 0); i < len(w.attached); i++ {
-		own, err := time.Parse("2006-01-02-15.04.05.000000", w.end(i))
+	for i := max(w.forkAt, 0); i < len(w.attached); i++ {
+		own, err := time.Parse("2006-01-02-15.04.05.000000", w.detachTime(i))
 		if err == nil && wall(i+1).Sub(own).Abs() <= time.Second {
-			continue // a wall clock that went back made them one for whoever has only it
+			continue // indistinguishable by wall-clock time
 		}
-		fmt.Fprintf(b, "vault,QMQM1,%s,%s,%s,%s,YES\n", name(i), stamp(wall(i)), stamp(wall(i+1)), w.numbers(i))
+		fmt.Fprintf(b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(wall(i)), formatTime(wall(i+1)), w.numbers(i))
 	}
 }
 
-// numbers gives the first and the last sequence number of a receiver.
-func (w *world) numbers(i int) string {
+// numbers returns the first and last sequence number of a receiver as CSV.
+func (w *model) numbers(i int) string {
 	if !w.numbered {
 		return ","
 	}
 	return fmt.Sprintf("%d,%d", i*10+1, i*10+10)
 }
 
-// shown tells whether attach times show that the clock went back.
-func (w *world) shown() bool {
+// stepVisible reports whether the attach times show that the clock went back.
+func (w *model) stepVisible() bool {
 	for i := 1; i < len(w.attached); i++ {
 		if w.local(w.attached[i]).Before(w.local(w.attached[i-1]).Truncate(time.Second)) {
 			return true
@@ -192,17 +190,17 @@ func (w *world) shown() bool {
 	return false
 }
 
-// drawEntry draws the real time of an entry: anywhere in a receiver, and one
-// time in ten in the second in which it or the next one was attached.
-func (w *world) drawEntry(t *rapid.T, what string) time.Time {
-	i := rapid.IntRange(0, len(w.attached)-1).Draw(t, what)
+// drawEntry draws the real time of an entry. One in ten is within a second of a receiver
+// switch.
+func (w *model) drawEntry(t *rapid.T, label string) time.Time {
+	i := rapid.IntRange(0, len(w.attached)-1).Draw(t, label)
 	end := w.now
 	if i+1 < len(w.attached) {
 		end = w.attached[i+1]
 	}
 	span := int(end.Sub(w.attached[i]) / time.Millisecond)
-	offset := int(spread(rapid.Uint64().Draw(t, what+" offset")) % uint64(span))
-	switch spread(rapid.Uint64().Draw(t, what+" edge")) % 20 {
+	offset := int(spread(rapid.Uint64().Draw(t, label+" offset")) % uint64(span))
+	switch spread(rapid.Uint64().Draw(t, label+" edge")) % 20 {
 	case 0:
 		offset %= 1000
 	case 1:
@@ -211,7 +209,7 @@ func (w *world) drawEntry(t *rapid.T, what string) time.Time {
 	return w.attached[i].Add(time.Duration(offset) * time.Millisecond)
 }
 
-// spread makes draws, which favour small numbers, uniform (splitmix64).
+// spread makes rapid's draws, which favour small numbers, uniform (splitmix64).
 func spread(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -219,8 +217,8 @@ func spread(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// holder gives the receiver that really holds an entry.
-func (w *world) holder(entry time.Time) int {
+// holder returns the receiver that really holds an entry.
+func (w *model) holder(entry time.Time) int {
 	for i := len(w.attached) - 1; i > 0; i-- {
 		if !w.attached[i].After(entry) {
 			return i
@@ -229,42 +227,41 @@ func (w *world) holder(entry time.Time) int {
 	return 0
 }
 
-func name(i int) string { return fmt.Sprintf("AMQA%06d", (99990+i)%100000) } // wraps within the chain
+func receiverName(i int) string { return fmt.Sprintf("AMQA%06d", (99990+i)%100000) } // wraps within the chain
 
-func stamp(t time.Time) string { return t.Format("2006-01-02-15.04.05.000000") }
+func formatTime(t time.Time) string { return t.Format("2006-01-02-15.04.05.000000") }
 
-// Ask answers as the system would.
-func (w *world) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
-	answer := mq.Answer{At: w.at()}
+func (w *model) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	response := mq.Answer{At: w.at()}
 	switch {
 	case strings.HasPrefix(q.Text, "QSYS2.JOURNAL_INFO"):
-		answer.Body = w.journalInfo()
+		response.Body = w.journalInfo()
 	case strings.HasPrefix(q.Text, "QSYS2.JOURNAL_RECEIVER_INFO"):
-		answer.Body = w.receiverInfo()
-	case strings.HasSuffix(q.Text, "MESSAGE_QUEUE_NAME='QMQMMSG'") && w.shared:
-		answer.Body = w.messages()
+		response.Body = w.receiverInfo()
+	case strings.HasSuffix(q.Text, "MESSAGE_QUEUE_NAME='QMQMMSG'") && w.hasMessages:
+		response.Body = w.messages()
 	case q.Language == mq.UsrSpc:
 		older := 0
-		if w.marks[1].Before(w.marks[0]) {
+		if w.entries[1].Before(w.entries[0]) {
 			older = 1
 		}
-		answer.Body = []byte(w.tokens(older, true))
+		response.Body = []byte(w.tokens(older, true))
 	case q.Language == mq.Store:
-		answer.Body = w.manifests()
+		response.Body = w.manifests()
 	case q.Language.OfHost():
 	default:
-		return answer, &mq.NotAnswered{Question: q}
+		return response, &mq.NotAnswered{Question: q}
 	}
-	return answer, nil
+	return response, nil
 }
 
-// at gives the present time with the offset of the wall clock.
-func (w *world) at() time.Time {
+// at returns the current time with the wall clock's offset.
+func (w *model) at() time.Time {
 	offset := w.local(w.now).Sub(w.now)
 	return w.now.In(time.FixedZone("", int(offset/time.Second)))
 }
 
-func (w *world) journalInfo() []byte {
+func (w *model) journalInfo() []byte {
 	count := 0
 	for _, p := range w.present {
 		if p {
@@ -272,36 +269,35 @@ func (w *world) journalInfo() []byte {
 		}
 	}
 	return fmt.Appendf(nil, "JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TYPE,ATTACHED_JOURNAL_RECEIVER_NAME,NUMBER_JOURNAL_RECEIVERS,NUMBER_REMOTE_JOURNALS\nAMQAJRN,QMQM1,LOCAL,%s,%d,0\n",
-		name(len(w.attached)-1), count)
+		receiverName(len(w.attached)-1), count)
 }
 
-func (w *world) end(i int) string {
+func (w *model) detachTime(i int) string {
 	if i+1 == len(w.attached) {
 		return ""
 	}
-	return stamp(w.local(w.attached[i+1]).Truncate(time.Second))
+	return formatTime(w.local(w.attached[i+1]).Truncate(time.Second))
 }
 
-func (w *world) receiverInfo() []byte {
+func (w *model) receiverInfo() []byte {
 	var b strings.Builder
 	b.WriteString("JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,SIZE,ATTACH_TIMESTAMP,DETACH_TIMESTAMP,FIRST_SEQUENCE_NUMBER,LAST_SEQUENCE_NUMBER,PREVIOUS_JOURNAL_RECEIVER,NEXT_JOURNAL_RECEIVER\n")
 	for _, i := range w.listing() {
 		previous, next := "", ""
 		if i > 0 && w.linked {
-			previous = name(i - 1)
+			previous = receiverName(i - 1)
 		}
 		if i+1 < len(w.attached) && w.linked {
-			next = name(i + 1)
+			next = receiverName(i + 1)
 		}
-		fmt.Fprintf(&b, "QMQM1,%s,%s,100,%s,%s,%s,%s,%s\n", name(i), w.states[i], stamp(w.local(w.attached[i]).Truncate(time.Second)), w.end(i), w.numbers(i), previous, next)
+		fmt.Fprintf(&b, "QMQM1,%s,%s,100,%s,%s,%s,%s,%s\n", receiverName(i), w.states[i], formatTime(w.local(w.attached[i]).Truncate(time.Second)), w.detachTime(i), w.numbers(i), previous, next)
 	}
 	return []byte(b.String())
 }
 
-// listing gives the receivers in the order of the answer: with links the
-// newest first, since it must not matter; without, sorted by attach time, as
-// people ask.
-func (w *world) listing() []int {
+// listing returns the receivers in response order: newest first if they have links, since
+// the order must not matter, and otherwise sorted by attach time.
+func (w *model) listing() []int {
 	var list []int
 	for i := len(w.attached) - 1; i >= 0; i-- {
 		if w.present[i] {
@@ -314,50 +310,50 @@ func (w *world) listing() []int {
 	return list
 }
 
-// tokens gives what MQ publishes of one entry.
-func (w *world) tokens(mark int, space bool) string {
-	holder := []int{w.restart, w.media}[mark]
-	receiver, entry := "", w.local(w.marks[mark]).Format("20060102150405.000")
+// tokens returns the substitution data for the restart (0) or media (1) point.
+func (w *model) tokens(point int, forUserSpace bool) string {
+	holder := []int{w.restart, w.media}[point]
+	receiver, entry := "", w.local(w.entries[point]).Format("20060102150405.000")
 	switch {
 	case !w.present[holder]:
 		receiver = "**********"
 	case w.named:
-		receiver = name(holder)
+		receiver = receiverName(holder)
 	}
-	if !w.timed && !space {
+	if !w.timed && !forUserSpace {
 		entry = ""
 	}
 	return fmt.Sprintf("%-10s%-10s%s", receiver, "QMQM1", strings.Replace(entry, ".", "", 1))
 }
 
-func (w *world) messages() []byte {
-	sent := stamp(w.local(w.now))
+func (w *model) messages() []byte {
+	sent := formatTime(w.local(w.now))
 	return fmt.Appendf(nil, "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7460,%s,%s\nAMQ7462,%s,%s\n", sent, w.tokens(0, false), sent, w.tokens(1, false))
 }
 
-func (w *world) manifests() []byte {
+func (w *model) manifests() []byte {
 	var b strings.Builder
 	b.WriteString("STORE,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,VERIFIED\n")
-	w.otherLife(&b)
+	w.writeOtherManifests(&b)
 	for i, stored := range w.stored {
 		if stored {
-			fmt.Fprintf(&b, "vault,QMQM1,%s,%s,%s,%s,YES\n", name(i), stamp(w.local(w.attached[i]).Truncate(time.Second)), w.end(i), w.numbers(i))
+			fmt.Fprintf(&b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(w.local(w.attached[i]).Truncate(time.Second)), w.detachTime(i), w.numbers(i))
 		}
 	}
 	return []byte(b.String())
 }
 
-// readable tells whether a recovery can read a receiver on the system.
-func (w *world) readable(i int) bool {
+// readable reports whether a recovery can read receiver i on the system.
+func (w *model) readable(i int) bool {
 	return w.present[i] && (w.states[i] == "ATTACHED" || w.states[i] == "ONLINE" || w.states[i] == "SAVED")
 }
 
-// recoverable tells whether a recovery that reads from a receiver on would
-// work, when those below gone have left the system, the ones of saved into
-// the store: from the system alone, or with what the store brings back.
-func (w *world) recoverable(from, gone int, saved func(int) bool, restore bool) bool {
+// recoverable reports whether a recovery starting at receiver from would work after those
+// before firstKept are deleted. If restore is set, it may also use stored and newly saved
+// receivers.
+func (w *model) recoverable(from, firstKept int, saved func(int) bool, restore bool) bool {
 	for i := from; i < len(w.attached); i++ {
-		onSystem := w.readable(i) && i >= gone
+		onSystem := w.readable(i) && i >= firstKept
 		if !onSystem && !(restore && (w.stored[i] || saved(i))) {
 			return false
 		}
@@ -365,15 +361,14 @@ func (w *world) recoverable(from, gone int, saved func(int) bool, restore bool) 
 	return true
 }
 
-// most is the oracle: it tries to let go one receiver after the other, from
-// the oldest on, until a recovery that the strategy promises would fail, or
-// one that it promises after a restore could not be had.
-func (w *world) most(promise recovery.Promise) int {
+// maxDeletes is the oracle. It deletes receivers oldest first until a recovery that the
+// strategy guarantees, with or without a restore, would fail.
+func (w *model) maxDeletes(rule recovery.Promise) int {
 	older := min(w.restart, w.media)
-	works := func(gone int) bool {
-		saved := func(i int) bool { return w.readable(i) && i < gone }
+	works := func(firstKept int) bool {
+		saved := func(i int) bool { return w.readable(i) && i < firstKept }
 		direct := map[recovery.Strategy]int{recovery.Conservative: older, recovery.FastStartup: w.restart, recovery.Aggressive: len(w.attached) - 1}
-		return w.recoverable(direct[promise.Strategy], gone, saved, false) && w.recoverable(older, gone, saved, true)
+		return w.recoverable(direct[rule.Strategy], firstKept, saved, false) && w.recoverable(older, firstKept, saved, true)
 	}
 	count := 0
 	for i := range w.attached {
@@ -381,7 +376,7 @@ func (w *world) most(promise recovery.Promise) int {
 			continue
 		}
 		known := w.states[i] != "GESICHERT"
-		copied := w.states[i] == "SAVED" || w.states[i] == "FREED" || w.stored[i] || promise.Unsaved != recovery.HoldUnsaved || i >= older
+		copied := w.states[i] == "SAVED" || w.states[i] == "FREED" || w.stored[i] || rule.Unsaved != recovery.HoldUnsaved || i >= older
 		if i == len(w.attached)-1 || !known || !copied || !works(i+1) {
 			return count
 		}
@@ -390,19 +385,19 @@ func (w *world) most(promise recovery.Promise) int {
 	return count
 }
 
-// check holds a decision against what really is.
-func (w *world) check(t *rapid.T, decision recovery.Decision, promise recovery.Promise) int {
+// check verifies a decision against the true history and returns the number of deletions.
+func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.Promise) int {
 	byName := make(map[string]recovery.Verdict)
 	for i, s := range decision.Managers[0].Inventory.Segments {
 		byName[s.ID.Name] = decision.Managers[0].Verdicts[i]
 	}
-	older, goes, stopped := min(w.restart, w.media), 0, false
-	nowhere := false
+	older, deleted, stopped := min(w.restart, w.media), 0, false
+	anyMissing := false
 	for i := older; i < len(w.attached); i++ {
-		nowhere = nowhere || !w.readable(i) && !w.stored[i]
+		anyMissing = anyMissing || !w.readable(i) && !w.stored[i]
 	}
 	for i := range w.attached {
-		verdict := byName[name(i)]
+		verdict := byName[receiverName(i)]
 		if !w.present[i] {
 			continue
 		}
@@ -410,60 +405,59 @@ func (w *world) check(t *rapid.T, decision recovery.Decision, promise recovery.P
 			stopped = true
 			continue
 		}
-		goes++
+		deleted++
 		archived := verdict.Kind == recovery.ArchiveDelete && w.readable(i) || w.stored[i]
 		switch {
 		case stopped:
-			t.Fatalf("%s goes past one that stays", name(i))
-		case nowhere:
-			t.Fatalf("%s goes although a needed receiver is nowhere", name(i))
+			t.Fatalf("%s is deleted, but an older receiver is kept", receiverName(i))
+		case anyMissing:
+			t.Fatalf("%s is deleted, but a needed receiver is missing", receiverName(i))
 		case i == len(w.attached)-1 || w.states[i] == "GESICHERT":
-			t.Fatalf("%s goes, which is %s", name(i), w.states[i])
-		case promise.Strategy == recovery.Conservative && i >= older:
-			t.Fatalf("%s goes: a recovery needs it on the system", name(i))
-		case promise.Strategy == recovery.FastStartup && i >= w.restart:
-			t.Fatalf("%s goes: a restart needs it on the system", name(i))
+			t.Fatalf("%s is deleted, but is %s", receiverName(i), w.states[i])
+		case rule.Strategy == recovery.Conservative && i >= older:
+			t.Fatalf("%s is deleted, but a recovery needs it on the system", receiverName(i))
+		case rule.Strategy == recovery.FastStartup && i >= w.restart:
+			t.Fatalf("%s is deleted, but a restart needs it on the system", receiverName(i))
 		case i >= older && !archived:
-			t.Fatalf("%s goes without a copy: a recovery needs it", name(i))
-		case promise.Unsaved == recovery.HoldUnsaved && i < older && w.states[i] != "SAVED" && w.states[i] != "FREED" && !archived:
-			t.Fatalf("%s goes unsaved", name(i))
+			t.Fatalf("%s is deleted without a copy, but a recovery needs it", receiverName(i))
+		case rule.Unsaved == recovery.HoldUnsaved && i < older && w.states[i] != "SAVED" && w.states[i] != "FREED" && !archived:
+			t.Fatalf("%s is deleted without being saved", receiverName(i))
 		}
 	}
-	return goes
+	return deleted
 }
 
-// Over random chains, marks, clocks and states nothing that an oracle needs
-// is let go, whatever the wall clock showed, and at least 95 per cent of what
-// the oracle lets go is let go. The oracle knows real times; it shares no
-// code with the rule. A million histories: -rapid.checks=1000000.
+// For random chains, recovery points, clocks and statuses, no needed receiver is deleted,
+// and at least 95% of the deletable ones are. The oracle knows the real times and shares
+// no code with the implementation. Use -rapid.checks=1000000 for a long run.
 func TestAgainstOracle(t *testing.T) {
-	let, could := 0, 0
+	totalDeleted, totalDeletable := 0, 0
 	history := func(t *rapid.T) {
-		w := drawWorld(t)
-		promise := recovery.Promise{
+		w := drawModel(t)
+		rule := recovery.Promise{
 			Strategy: rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
 			Unsaved:  rapid.SampledFrom([]recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 		}
-		facts, err := ibmi.ReadJournal(t.Context(), &w, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: w.zone})
+		state, err := ibmi.ReadJournal(t.Context(), &w, mq.Target{Name: "QM1", Platform: mq.IBMi, Zone: w.zone})
 		if err != nil {
 			t.Fatal(err)
 		}
-		decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, promise)
-		goes, most := w.check(t, decision, promise), w.most(promise)
-		goes = min(goes, most) // what a tie makes needed is saved first where the oracle would hold it
+		decision := recovery.Decide([]recovery.Inventory{state.Inventory}, rule)
+		deleted, deletable := w.check(t, decision, rule), w.maxDeletes(rule)
+		deleted = min(deleted, deletable) // after a tie, a receiver that the oracle holds may be archived and deleted
 		if !w.linked {
-			return // safe, but the order may be in doubt
+			return // safe, but the order may be unknown
 		}
-		if promise.Strategy != recovery.FastStartup || w.shared {
-			let, could = let+goes, could+most
-		} else if goes > 0 {
-			t.Fatalf("fast-startup let %d go without a restart point", goes)
+		if rule.Strategy != recovery.FastStartup || w.hasMessages {
+			totalDeleted, totalDeletable = totalDeleted+deleted, totalDeletable+deletable
+		} else if deleted > 0 {
+			t.Fatalf("fast-startup deleted %d without a restart point", deleted)
 		}
 	}
 	testrun.Checks(t, 2000, 20000)
 	rapid.Check(t, history)
-	t.Logf("let go %d of %d", let, could)
-	if !testing.Short() && let*100 < could*95 {
-		t.Errorf("only %d of the %d that the oracle lets go were let go", let, could)
+	t.Logf("deleted %d of %d", totalDeleted, totalDeletable)
+	if !testing.Short() && totalDeleted*100 < totalDeletable*95 {
+		t.Errorf("deleted only %d of %d deletable receivers", totalDeleted, totalDeletable)
 	}
 }

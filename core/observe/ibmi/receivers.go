@@ -1,9 +1,12 @@
 package ibmi
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -11,20 +14,19 @@ import (
 // Receiver is one journal receiver as the system lists it.
 type Receiver struct {
 	ID             recovery.SegmentID
-	Status         string // as the system words it
+	Status         string // as reported by the system
 	State          recovery.State
 	Attach, Detach mq.Stamp
-	Saved          mq.Stamp // when it was saved last; zero: never, or not said
-	Doubt          string   // why its status is not believed; empty: it is
-	ASP            int      // number of the auxiliary storage pool it lies in, 1 for the system's; 0: not said
+	Saved          mq.Stamp // time of the last save; zero if never or unknown
+	SaveDoubt      string   // why the SAVED or FREED status is not trusted; usually empty
+	ASP            int      // auxiliary storage pool, 1 for the system pool; 0 if unknown
 	Bytes          int64
-	First, Last    uint64 // sequence numbers; they may start again at 1 within a chain; 0: not known
+	First, Last    uint64 // sequence numbers, which may restart at 1 within a chain; 0 if unknown
 	Previous, Next recovery.SegmentID
 }
 
-// receiverStates maps the words of JOURNAL_RECEIVER_INFO and the codes of
-// the journal API to states (reference, IBM i 1.5). Any other word is
-// unknown, and such a receiver is never deleted.
+// receiverStates maps the statuses of JOURNAL_RECEIVER_INFO and the codes of the journal
+// API to states. A receiver with any other status is never deleted.
 var receiverStates = map[string]recovery.State{
 	"ATTACHED": recovery.Current, "1": recovery.Current,
 	"ONLINE": recovery.Online, "2": recovery.Online,
@@ -34,8 +36,8 @@ var receiverStates = map[string]recovery.State{
 	"EMPTY": recovery.Empty, "6": recovery.Empty,
 }
 
-// readReceivers reads the receivers of one journal from an answer to
-// JOURNAL_RECEIVER_INFO, in the order of the answer.
+// readReceivers returns the receivers of one journal from a JOURNAL_RECEIVER_INFO
+// response, in response order.
 func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiver, error) {
 	if missing := t.Missing("JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP"); len(missing) > 0 {
 		return nil, &mq.MissingColumnsError{Columns: missing}
@@ -50,8 +52,8 @@ func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiv
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", row.Line, err)
 		}
-		if line, twice := seen[r.ID]; twice {
-			return nil, fmt.Errorf("line %d: receiver %s stands in line %d too", row.Line, r.ID, line)
+		if line, duplicate := seen[r.ID]; duplicate {
+			return nil, fmt.Errorf("line %d: receiver %s is also on line %d", row.Line, r.ID, line)
 		}
 		seen[r.ID] = row.Line
 		receivers = append(receivers, r)
@@ -61,15 +63,15 @@ func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiv
 
 func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 	library, name := row.Text("JOURNAL_RECEIVER_LIBRARY"), row.Text("JOURNAL_RECEIVER_NAME")
-	if !objectName(library) || !objectName(name) {
-		return Receiver{}, fmt.Errorf("%q in %q is no name of a receiver", name, library)
+	if !isObjectName(library) || !isObjectName(name) {
+		return Receiver{}, fmt.Errorf("invalid receiver name %q in library %q", name, library)
 	}
 	r := Receiver{
 		ID:       recovery.SegmentID{QueueManager: queueManager, Library: library, Name: name},
 		Status:   row.Text("STATUS"),
-		Previous: link(row, "PREVIOUS_JOURNAL_RECEIVER", queueManager, library),
-		Next:     link(row, "NEXT_JOURNAL_RECEIVER", queueManager, library),
-		ASP:      poolOf(row),
+		Previous: readLink(row, "PREVIOUS_JOURNAL_RECEIVER", queueManager, library),
+		Next:     readLink(row, "NEXT_JOURNAL_RECEIVER", queueManager, library),
+		ASP:      readASP(row),
 	}
 	r.State = receiverStates[strings.ToUpper(strings.TrimPrefix(r.Status, "*"))]
 	var err error
@@ -80,7 +82,7 @@ func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 		return r, fmt.Errorf("detach time of %s: %w", name, err)
 	}
 	if r.Attach.IsZero() && r.State != recovery.Empty {
-		return r, fmt.Errorf("%s has no attach time: the list was read in the middle of a change", name)
+		return r, fmt.Errorf("%s has no attach time: the list was read during a receiver switch", name)
 	}
 	r.checkSaved(row)
 	if r.First, err = mq.ReadNumber(row, "FIRST_SEQUENCE_NUMBER"); err != nil {
@@ -91,17 +93,16 @@ func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 	}
 	kilobytes, err := mq.ReadNumber(row, "SIZE")
 	if err != nil || kilobytes > 1<<50 {
-		return r, fmt.Errorf("size of %s: %q is no number of kilobytes", name, row.Text("SIZE"))
+		return r, fmt.Errorf("size of %s: %q is not a number of kilobytes", name, row.Text("SIZE"))
 	}
 	r.Bytes = int64(kilobytes) << 10 // SIZE is in units of 1024 bytes
 	return r, nil
 }
 
-// checkSaved reads the save time and holds the word SAVED or FREED against it
-// where the answer has one. Only a save after the detach is one of the whole
-// receiver (reference, IBM i, trap 16); one in the second of the detach may have
-// begun before it, since nothing finer can be compared (case 2). What is not
-// proved so counts as never saved: plan and guard both read it here.
+// checkSaved reads the save time, if there is such a column, and verifies a SAVED or
+// FREED status against it. Only a save after the detach covers the whole receiver, and
+// one in the same second may have started before it. A receiver that fails the check is
+// treated as never saved, by both the plan and the deletion guard.
 func (r *Receiver) checkSaved(row mq.Row) {
 	saved, err := mq.ParseStamp(row.Text("SAVE_TIMESTAMP"))
 	r.Saved = saved
@@ -110,36 +111,36 @@ func (r *Receiver) checkSaved(row mq.Row) {
 	}
 	switch {
 	case err != nil:
-		r.Doubt = fmt.Sprintf("%s with the save time %q, which can't be read", r.Status, row.Text("SAVE_TIMESTAMP"))
+		r.SaveDoubt = fmt.Sprintf("%s with the invalid save time %q", r.Status, row.Text("SAVE_TIMESTAMP"))
 	case saved.IsZero():
-		r.Doubt = r.Status + " without a save time"
+		r.SaveDoubt = r.Status + " without a save time"
 	case r.Detach.IsZero():
-		r.Doubt = r.Status + " at " + saved.String() + ", and nothing tells when it was detached"
+		r.SaveDoubt = r.Status + " at " + saved.String() + ", but its detach time is unknown"
 	case !saved.Second().After(r.Detach.Second().Time):
-		r.Doubt = r.Status + " at " + saved.String() + ", not after it was detached at " + r.Detach.String()
+		r.SaveDoubt = r.Status + " at " + saved.String() + ", not after it was detached at " + r.Detach.String()
 	default:
 		return
 	}
 	if r.State == recovery.Saved {
 		r.State = recovery.Online
 	} else {
-		r.State = recovery.Partial // freed, and nobody knows whether it was saved whole
+		r.State = recovery.Partial // freed, and the save may be incomplete
 	}
 }
 
-// poolOf gives the number of the pool that a receiver lies in: 1 is that of
-// the system, 2 to 32 are user pools, 33 to 255 independent ones; 0: not said.
-func poolOf(row mq.Row) int {
+// readASP returns a receiver's pool number, or 0 if it is unknown. 1 is the system pool,
+// 2 to 32 are user pools and 33 to 255 are independent pools.
+func readASP(row mq.Row) int {
 	number, err := mq.ReadNumber(row, "JOURNAL_RECEIVER_ASP_NUMBER")
-	if err != nil || number > mostPools {
+	if err != nil || number > maxPool {
 		return 0
 	}
 	return int(number)
 }
 
-// link reads the name of a neighbour. The special values with an asterisk
-// (*NONE) stand for none; a blank library is that of the receiver itself.
-func link(row mq.Row, column, queueManager, library string) recovery.SegmentID {
+// readLink reads a previous or next link. Special values such as *NONE mean no link, and
+// a blank library means the receiver's own.
+func readLink(row mq.Row, column, queueManager, library string) recovery.SegmentID {
 	name := row.Text(column)
 	if name == "" || strings.HasPrefix(name, "*") {
 		return recovery.SegmentID{}
@@ -148,4 +149,81 @@ func link(row mq.Row, column, queueManager, library string) recovery.SegmentID {
 		library = other
 	}
 	return recovery.SegmentID{QueueManager: queueManager, Library: library, Name: name}
+}
+
+// listReceivers lists the receivers and puts them in chain order.
+func (jr *journalReader) listReceivers() bool {
+	j := jr.state.Journal
+	query := fmt.Sprintf("QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='%s' JOURNAL_NAME='%s'", j.Library, j.Name)
+	t, ok := jr.queryTable(query, false)
+	if !ok {
+		return false
+	}
+	receivers, err := readReceivers(t, jr.Target.Name, j.Library, j.Name)
+	if err != nil {
+		jr.AddError(mq.Question{Language: mq.SQL, QueueManager: jr.Target.Name, Text: query}, err)
+		return false
+	}
+	jr.chain, err = orderChain(receivers)
+	if err != nil {
+		code := finding.FactsUnreadable
+		if errors.As(err, new(*orderError)) {
+			code = finding.ChainOrderUnknown
+		}
+		jr.AddFinding(code, "%v", err)
+		jr.chain = receiverChain{receivers: receivers} // for display only; deletion is blocked
+	}
+	jr.checkComplete(t)
+	jr.checkAttached()
+	for _, r := range receivers {
+		if r.SaveDoubt != "" {
+			jr.AddFinding(finding.SaveDoubtful, "%s is %s; it is treated as never saved", r.ID, r.SaveDoubt)
+		}
+	}
+	jr.state.Receivers, jr.state.Breaks = jr.chain.receivers, jr.chain.breaks
+	jr.listed = make(map[recovery.SegmentID]Receiver, len(receivers))
+	for _, r := range receivers {
+		jr.listed[r.ID] = r
+	}
+	return true
+}
+
+// checkComplete compares the receiver list with the journal's own information. A user
+// with authority to only some receivers gets a list that looks like a short chain, and a
+// list without journal columns may include another journal's receivers. Receivers that
+// were never attached are not counted.
+func (jr *journalReader) checkComplete(t *mq.Table) {
+	j := jr.state.Journal
+	listed := len(jr.chain.receivers)
+	attached := slices.ContainsFunc(jr.chain.receivers, func(r Receiver) bool {
+		return r.ID.Name == j.Attached.Name && (j.Attached.Library == "" || r.ID.Library == j.Attached.Library)
+	})
+	switch {
+	case listed == 0:
+		jr.AddFinding(finding.ListIncomplete, "no receiver of %s/%s is listed", j.Library, j.Name)
+	case listed < j.Receivers:
+		jr.AddFinding(finding.ListIncomplete, "%d receivers are listed, but %s/%s has %d", listed, j.Library, j.Name, j.Receivers)
+	case j.Attached.Name != "" && !attached:
+		jr.AddFinding(finding.ListIncomplete, "%s is attached to %s/%s but not listed", j.Attached, j.Library, j.Name)
+	case j.Receivers == 0 && !jr.chain.fullyLinked():
+		jr.AddFinding(finding.ListIncomplete, "the receiver list may be incomplete: %s/%s does not report how many receivers it has, and they have no links", j.Library, j.Name)
+	case listed > j.Receivers && j.Receivers > 0 && len(t.Missing("JOURNAL_LIBRARY", "JOURNAL_NAME")) > 0:
+		jr.AddFinding(finding.FactsUnreadable, "%d receivers are listed without their journal, but %s/%s has %d", listed, j.Library, j.Name, j.Receivers)
+	}
+}
+
+// checkAttached verifies that the journal and the list agree on the attached receiver.
+// The journal was queried first, so the list may be one switch ahead.
+func (jr *journalReader) checkAttached() {
+	attached := jr.state.Journal.Attached
+	listed := jr.chain.receivers
+	for i, r := range listed {
+		same := r.ID.Name == attached.Name && (attached.Library == "" || r.ID.Library == attached.Library)
+		if !same || r.State == recovery.Current {
+			continue
+		}
+		if ahead := i+2 == len(listed) && listed[i+1].State == recovery.Current; !ahead {
+			jr.AddFinding(finding.AttachedUnknown, "%s/%s reports %s as attached, but it is listed as %s", jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
+		}
+	}
 }

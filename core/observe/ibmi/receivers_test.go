@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-func readAll(t *testing.T, body string) ([]Receiver, error) {
+func parseReceiverTable(t *testing.T, body string) ([]Receiver, error) {
 	t.Helper()
 	table, err := mq.ReadTable([]byte(body))
 	if err != nil {
@@ -18,7 +18,7 @@ func readAll(t *testing.T, body string) ([]Receiver, error) {
 	return readReceivers(table, "QM1", "LIBA", "AMQAJRN")
 }
 
-const leastHeader = "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP"
+const minimalHeader = "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP"
 
 func TestReadReceiverStates(t *testing.T) {
 	for word, want := range map[string]recovery.State{
@@ -27,7 +27,7 @@ func TestReadReceiverStates(t *testing.T) {
 		"*SAVED": recovery.Saved, "saved": recovery.Saved, " SAVED ": recovery.Saved,
 		"GESICHERT": recovery.StateUnknown, "": recovery.StateUnknown, "7": recovery.StateUnknown, "0": recovery.StateUnknown, "SAVE": recovery.StateUnknown, "ATTACHE": recovery.StateUnknown,
 	} {
-		receivers, err := readAll(t, leastHeader+"\nLIBA,AMQA000001,"+word+",1260527101500\n")
+		receivers, err := parseReceiverTable(t, minimalHeader+"\nLIBA,AMQA000001,"+word+",1260527101500\n")
 		if err != nil || len(receivers) != 1 || receivers[0].State != want {
 			t.Errorf("%q: %+v, %v", word, receivers, err)
 		}
@@ -35,7 +35,7 @@ func TestReadReceiverStates(t *testing.T) {
 }
 
 func TestReadReceiver(t *testing.T) {
-	receivers, err := readAll(t, leastHeader+",DETACH_TIMESTAMP,SIZE,FIRST_SEQUENCE_NUMBER,LAST_SEQUENCE_NUMBER,PREVIOUS_JOURNAL_RECEIVER,NEXT_JOURNAL_RECEIVER,NEXT_JOURNAL_RECEIVER_LIBRARY\n"+
+	receivers, err := parseReceiverTable(t, minimalHeader+",DETACH_TIMESTAMP,SIZE,FIRST_SEQUENCE_NUMBER,LAST_SEQUENCE_NUMBER,PREVIOUS_JOURNAL_RECEIVER,NEXT_JOURNAL_RECEIVER,NEXT_JOURNAL_RECEIVER_LIBRARY\n"+
 		"LIBA,AMQA000001,SAVED,1260527101500,2026-05-27-12.20.00.000000,100412,1.000,18446744073709551600,*NONE,AMQA000002,LIBB\n")
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +54,7 @@ func TestReadReceiver(t *testing.T) {
 }
 
 func TestReadReceiversOfOneJournal(t *testing.T) {
-	receivers, err := readAll(t, leastHeader+",JOURNAL_LIBRARY,JOURNAL_NAME\n"+
+	receivers, err := parseReceiverTable(t, minimalHeader+",JOURNAL_LIBRARY,JOURNAL_NAME\n"+
 		"LIBA,AMQA000001,SAVED,1260527101500,LIBA,AMQAJRN\n"+
 		"LIBA,AMQB000001,SAVED,no time,LIBA,AMQBJRN\n"+
 		"LIBA,AMQA000003,SAVED,1260527101500,LIBB,AMQAJRN\n"+
@@ -65,36 +65,35 @@ func TestReadReceiversOfOneJournal(t *testing.T) {
 	}
 }
 
-func TestReadReceiversWrong(t *testing.T) {
+func TestReadReceiversInvalid(t *testing.T) {
 	good := "LIBA,AMQA000001,SAVED,1260527101500"
-	tests := []struct{ name, body, says string }{
-		{"no attach time", leastHeader + "\n" + good + "\nLIBA,AMQA000002,SAVED,\n", "line 3: AMQA000002 has no attach time"},
-		{"zeros for an attach time", leastHeader + "\nLIBA,AMQA000002,ATTACHED,0000000000000\n", "line 2: AMQA000002 has no attach time"},
-		{"wrong attach time", leastHeader + "\nLIBA,AMQA000002,SAVED,1261327101500\n", "line 2: attach time of AMQA000002"},
-		{"wrong detach time", leastHeader + ",DETACH_TIMESTAMP\n" + good + ",soon\n", "line 2: detach time of AMQA000001"},
-		{"twice", leastHeader + "\n" + good + "\n" + good + "\n", "line 3: receiver LIBA/AMQA000001 stands in line 2 too"},
-		{"no name", leastHeader + "\nLIBA,,SAVED,1260527101500\n", "line 2: \"\" in \"LIBA\" is no name"},
-		{"no library", leastHeader + "\n,AMQA000001,SAVED,1260527101500\n", "is no name of a receiver"},
-		{"no size", leastHeader + ",SIZE\n" + good + ",much\n", "line 2: size of AMQA000001"},
-		{"negative size", leastHeader + ",SIZE\n" + good + ",-1\n", "size of AMQA000001"},
-		{"size beyond all sense", leastHeader + ",SIZE\n" + good + ",1125899906842625\n", "size of AMQA000001"},
-		{"broken sequence number", leastHeader + ",FIRST_SEQUENCE_NUMBER\n" + good + ",1.5\n", "AMQA000001: FIRST_SEQUENCE_NUMBER"},
-		{"sequence number too large", leastHeader + ",LAST_SEQUENCE_NUMBER\n" + good + ",18446744073709551616\n", "AMQA000001: LAST_SEQUENCE_NUMBER"},
+	tests := []struct{ name, body, wantErr string }{
+		{"no attach time", minimalHeader + "\n" + good + "\nLIBA,AMQA000002,SAVED,\n", "line 3: AMQA000002 has no attach time"},
+		{"zeros for an attach time", minimalHeader + "\nLIBA,AMQA000002,ATTACHED,0000000000000\n", "line 2: AMQA000002 has no attach time"},
+		{"wrong attach time", minimalHeader + "\nLIBA,AMQA000002,SAVED,1261327101500\n", "line 2: attach time of AMQA000002"},
+		{"wrong detach time", minimalHeader + ",DETACH_TIMESTAMP\n" + good + ",soon\n", "line 2: detach time of AMQA000001"},
+		{"twice", minimalHeader + "\n" + good + "\n" + good + "\n", "line 3: receiver LIBA/AMQA000001 is also on line 2"},
+		{"no name", minimalHeader + "\nLIBA,,SAVED,1260527101500\n", "line 2: invalid receiver name \"\" in library \"LIBA\""},
+		{"no library", minimalHeader + "\n,AMQA000001,SAVED,1260527101500\n", "invalid receiver name"},
+		{"no size", minimalHeader + ",SIZE\n" + good + ",much\n", "line 2: size of AMQA000001"},
+		{"negative size", minimalHeader + ",SIZE\n" + good + ",-1\n", "size of AMQA000001"},
+		{"size too large", minimalHeader + ",SIZE\n" + good + ",1125899906842625\n", "size of AMQA000001"},
+		{"broken sequence number", minimalHeader + ",FIRST_SEQUENCE_NUMBER\n" + good + ",1.5\n", "AMQA000001: FIRST_SEQUENCE_NUMBER"},
+		{"sequence number too large", minimalHeader + ",LAST_SEQUENCE_NUMBER\n" + good + ",18446744073709551616\n", "AMQA000001: LAST_SEQUENCE_NUMBER"},
 	}
 	for _, test := range tests {
-		if receivers, err := readAll(t, test.body); err == nil || !strings.Contains(err.Error(), test.says) {
+		if receivers, err := parseReceiverTable(t, test.body); err == nil || !strings.Contains(err.Error(), test.wantErr) {
 			t.Errorf("%s: %+v, %v", test.name, receivers, err)
 		}
 	}
-	_, err := readAll(t, "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS\n")
+	_, err := parseReceiverTable(t, "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS\n")
 	var missing *mq.MissingColumnsError
-	if !errors.As(err, &missing) || err.Error() != "the answer has no column ATTACH_TIMESTAMP" {
+	if !errors.As(err, &missing) || err.Error() != "the response has no column ATTACH_TIMESTAMP" {
 		t.Error(err)
 	}
 }
 
-// What is said of saves and pools is read where it makes sense; nothing else
-// hangs on it.
+// An invalid save time or pool number is not an error.
 func TestReadSavedAndPool(t *testing.T) {
 	tests := []struct {
 		row   string
@@ -107,28 +106,90 @@ func TestReadSavedAndPool(t *testing.T) {
 		{"FREED,2026-05-27-12.20.00,2026-05-27-12.20.01,33", "2026-05-27 12:20:01", 33, recovery.Freed, ""},
 		{"SAVED,2026-05-27-12.20.00,2026-05-27-12.20.00.900000,1", "2026-05-27 12:20:00.900", 1, recovery.Online, "SAVED at 2026-05-27 12:20:00.900, not after it was detached at 2026-05-27 12:20:00"},
 		{"FREED,2026-05-27-12.20.00,,1", "", 1, recovery.Partial, "FREED without a save time"},
-		{"SAVED,,2026-05-27-23.00.00,1", "2026-05-27 23:00:00", 1, recovery.Online, "SAVED at 2026-05-27 23:00:00, and nothing tells when it was detached"},
-		{"SAVED,2026-05-27-12.20.00,03/12/24,1", "", 1, recovery.Online, `SAVED with the save time "03/12/24", which can't be read`},
+		{"SAVED,,2026-05-27-23.00.00,1", "2026-05-27 23:00:00", 1, recovery.Online, "SAVED at 2026-05-27 23:00:00, but its detach time is unknown"},
+		{"SAVED,2026-05-27-12.20.00,03/12/24,1", "", 1, recovery.Online, `SAVED with the invalid save time "03/12/24"`},
 		{"ONLINE,2026-05-27-12.20.00,03/12/24,0", "", 0, recovery.Online, ""},
 		{"ONLINE,2026-05-27-12.20.00,2026-05-27-11.00.00,256", "2026-05-27 11:00:00", 0, recovery.Online, ""}, // saved while it was attached
 		{"ATTACHED,,0000000000000,IASP1", "", 0, recovery.Current, ""},
 	}
 	for _, test := range tests {
-		receivers, err := readAll(t, "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,ATTACH_TIMESTAMP,STATUS,DETACH_TIMESTAMP,SAVE_TIMESTAMP,JOURNAL_RECEIVER_ASP_NUMBER\nLIBA,AMQA000001,1260527101500,"+test.row+"\n")
+		receivers, err := parseReceiverTable(t, "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,ATTACH_TIMESTAMP,STATUS,DETACH_TIMESTAMP,SAVE_TIMESTAMP,JOURNAL_RECEIVER_ASP_NUMBER\nLIBA,AMQA000001,1260527101500,"+test.row+"\n")
 		if err != nil {
 			t.Errorf("%s: %v", test.row, err)
 			continue
 		}
-		if r := receivers[0]; r.Saved.String() != test.saved || r.ASP != test.pool || r.State != test.state || r.Doubt != test.doubt {
+		if r := receivers[0]; r.Saved.String() != test.saved || r.ASP != test.pool || r.State != test.state || r.SaveDoubt != test.doubt {
 			t.Errorf("%s: %+v", test.row, r)
 		}
 	}
 }
 
-// One that was never attached needs no time.
+// A receiver that was never attached has no attach time.
 func TestReadEmptyReceiver(t *testing.T) {
-	receivers, err := readAll(t, leastHeader+"\nLIBA,AMQA000011,EMPTY,\n")
+	receivers, err := parseReceiverTable(t, minimalHeader+"\nLIBA,AMQA000011,EMPTY,\n")
 	if err != nil || len(receivers) != 1 || !receivers[0].Attach.IsZero() {
 		t.Errorf("%+v, %v", receivers, err)
 	}
+}
+
+// A receiver list needs a count or links to be accepted as complete. Without links, each
+// detach time must match the next attach time.
+func TestListCompleteness(t *testing.T) {
+	noCount := minimalSystem().edited(t, "journal", ",NUMBER_JOURNAL_RECEIVERS", "").edited(t, "journal", ",5,0", ",0")
+	timed := minimalSystem().with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP,DETACH_TIMESTAMP\n"+
+		"LIBA,AMQA000006,3,1260527101500,1260527122000\n"+
+		"LIBA,AMQA000007,3,1260527122000,1260527135900\n"+
+		"LIBA,AMQA000008,3,1260527135900,1260527150000\n"+
+		"LIBA,AMQA000009,3,1260527150000,1260527171200\n"+
+		"LIBA,AMQA000010,1,1260527171200,\n")
+	// The true order is 09, 10, 11 (02:50, first pass), 12 (02:10, second pass), 13.
+	sorted := minimalSystem().with("space", "AMQA000011LIBA      20261025025500000\n").with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP\n"+
+		"LIBA,AMQA000009,3,1261025003000\nLIBA,AMQA000010,3,1261025013000\nLIBA,AMQA000012,3,1261025021000\nLIBA,AMQA000011,3,1261025025000\nLIBA,AMQA000013,1,1261025050000\n")
+	omitting := func(name, count string) *fakeSystem {
+		var kept []string
+		for _, line := range strings.SplitAfter(timed.responses["receivers"], "\n") {
+			if !strings.Contains(line, name) {
+				kept = append(kept, line)
+			}
+		}
+		return timed.with("receivers", strings.Join(kept, "")).edited(t, "journal", ",5,", ","+count+",")
+	}
+	runCases(t, []journalCase{
+		{name: "neither count nor links", system: noCount, findings: "mark-by-time list-incomplete"},
+		{name: "links, no count", system: fullSystem().edited(t, "journal", "NUMBER_JOURNAL_RECEIVERS", "OTHER"), deletes: defaultDeletes},
+		{name: "times that meet", system: timed, deletes: defaultDeletes, findings: "mark-by-time"},
+		{name: "a needed receiver omitted", system: omitting("AMQA000009", "4"), findings: "mark-by-time chain-order-unknown"},
+		{name: "an unneeded receiver omitted", system: omitting("AMQA000007", "4"), findings: "mark-by-time chain-order-unknown"},
+		{name: "a receiver omitted but counted", system: omitting("AMQA000009", "5"), findings: "mark-by-time chain-order-unknown list-incomplete"},
+		{name: "sorted by attach times, after the clock went back", system: sorted, findings: "chain-order-unknown"},
+		{name: "one detach time is blank", system: timed.edited(t, "receivers", "1260527122000,1260527135900", "1260527122000,"), findings: "mark-by-time chain-order-unknown"},
+	})
+}
+
+// SAVED is trusted only if the save time is after the second of the detach.
+func TestSaveTimes(t *testing.T) {
+	saved := func(times ...string) *fakeSystem {
+		s := fullSystem().with("store", "")
+		lines := strings.Split(s.responses["receivers"], "\n")
+		lines[0] += ",SAVE_TIMESTAMP"
+		for i := 1; i < len(lines)-1; i++ {
+			stamp := "2026-05-27-23.00.00.000000"
+			if i <= len(times) {
+				stamp = times[i-1]
+			}
+			lines[i] += "," + stamp
+		}
+		return s.with("receivers", strings.Join(lines, "\n"))
+	}
+	savedAgain := "006 archive+delete, 007 delete"
+	runCases(t, []journalCase{
+		{name: "after", system: saved(), deletes: defaultDeletes},
+		{name: "in the second after", system: saved("2026-05-27-12.20.01.000000"), deletes: defaultDeletes},
+		{name: "in the second of the detach", system: saved("2026-05-27-12.20.00.900000"), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "before", system: saved("2026-05-27-12.19.59.000000"), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "none", system: saved(""), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "unreadable", system: saved("yesterday"), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "no detach time", system: saved().edited(t, "receivers", "2026-05-27-12.20.00.000000,AMQA000005", ",AMQA000005"), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "freed without a save time", system: saved("").edited(t, "receivers", "SAVED,100412,1,500", "FREED,100412,1,500"), deletes: savedAgain, findings: "save-doubtful"},
+	})
 }

@@ -10,18 +10,16 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// systemPool is the number of the system ASP, mostPools the highest that an
-// ASP has.
+// systemPool is the number of the system ASP, and maxPool the highest ASP number.
 const (
 	systemPool = 1
-	mostPools  = 255
+	maxPool    = 255
 )
 
-// ReadSpace asks how much room an ASP of the target's system has: by the view
-// SPACE, else by QSYS2.ASP_INFO. An error says why neither tells; the number
-// must be known (1 to 255).
-func ReadSpace(ctx context.Context, asker mq.Asker, target mq.Target, asp int) (observe.PoolSpace, error) {
-	if asp < systemPool || asp > mostPools {
+// ReadSpace returns the size and free space of an ASP (1 to 255). It tries a SPACE query
+// and falls back to QSYS2.ASP_INFO.
+func ReadSpace(ctx context.Context, querier mq.Asker, target mq.Target, asp int) (observe.PoolSpace, error) {
+	if asp < systemPool || asp > maxPool {
 		return observe.PoolSpace{}, errors.New("the receivers' auxiliary storage pool is not known (JOURNAL_RECEIVER_ASP_NUMBER)")
 	}
 	name := strconv.Itoa(asp)
@@ -29,32 +27,31 @@ func ReadSpace(ctx context.Context, asker mq.Asker, target mq.Target, asp int) (
 		name = "*SYSTEM"
 	}
 	view := mq.Question{Language: mq.Space, QueueManager: target.Name, Text: name}
-	answer, err := asker.Ask(ctx, view)
+	response, err := querier.Ask(ctx, view)
 	if err == nil {
-		space, err := observe.ParseSpace(answer.Body)
+		space, err := observe.ParseSpace(response.Body)
 		if err != nil {
 			return observe.PoolSpace{}, fmt.Errorf("%s: %w", view, err)
 		}
 		return space, nil
 	}
 	service := mq.Question{Language: mq.SQL, QueueManager: target.Name, Text: fmt.Sprintf("QSYS2.ASP_INFO ASP_NUMBER='%d'", asp)}
-	answer, serviceErr := asker.Ask(ctx, service)
+	response, serviceErr := querier.Ask(ctx, service)
 	if serviceErr != nil {
 		return observe.PoolSpace{}, fmt.Errorf("%w; %w", err, serviceErr)
 	}
-	space, err := readPool(answer.Body, asp)
+	space, err := readPool(response.Body, asp)
 	if err != nil {
 		return observe.PoolSpace{}, fmt.Errorf("%s: %w", service, err)
 	}
 	return space, nil
 }
 
-// million is the unit of the capacities in ASP_INFO (Db2 for i services); the
-// smaller reading of "megabytes", since more room than there is must not be
-// believed in.
+// million is the unit of the capacities in ASP_INFO. It is the smaller meaning of
+// "megabytes", so free space is never overestimated.
 const million = 1_000_000
 
-// readPool reads the row of one pool in an answer to ASP_INFO.
+// readPool reads one pool from an ASP_INFO response.
 func readPool(body []byte, asp int) (observe.PoolSpace, error) {
 	t, err := mq.ReadTable(body)
 	if err != nil {
@@ -73,9 +70,9 @@ func readPool(body []byte, asp int) (observe.PoolSpace, error) {
 			return observe.PoolSpace{}, fmt.Errorf("line %d: %w", row.Line, err)
 		}
 		if size == 0 || free > size || size > 1<<40 {
-			return observe.PoolSpace{}, fmt.Errorf("line %d: %d of %d million bytes free is no room of a pool", row.Line, free, size)
+			return observe.PoolSpace{}, fmt.Errorf("line %d: implausible capacity: %d of %d million bytes free", row.Line, free, size)
 		}
 		return observe.PoolSpace{Size: int64(size) * million, Free: int64(free) * million}, nil
 	}
-	return observe.PoolSpace{}, fmt.Errorf("it has no row for ASP %d", asp)
+	return observe.PoolSpace{}, fmt.Errorf("no row for ASP %d", asp)
 }

@@ -12,16 +12,16 @@ import (
 const poolRows = "ASP_NUMBER,ASP_TYPE,TOTAL_CAPACITY,TOTAL_CAPACITY_AVAILABLE\n1,SYSTEM,70564,21034\n2,USER,1000,0\n3,USER,0,0\n4,USER,10,11\n5,USER,ten,1\n"
 
 func TestReadSpace(t *testing.T) {
-	space := func(key, body string) *system { return &system{answers: map[string]string{key: body}} }
+	space := func(key, body string) *fakeSystem { return &fakeSystem{responses: map[string]string{key: body}} }
 	const view, pools = "SPACE QM1: *SYSTEM", "SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='1'"
 	tests := []struct {
-		name   string
-		system *system
-		asp    int
-		want   observe.PoolSpace
-		says   string // of the error; empty: none
+		name    string
+		system  *fakeSystem
+		asp     int
+		want    observe.PoolSpace
+		wantErr string
 	}{
-		{"the view", space(view, "size 64000000\nfree 1000\n"), 1, observe.PoolSpace{Size: 64000000, Free: 1000}, ""},
+		{"SPACE query", space(view, "size 64000000\nfree 1000\n"), 1, observe.PoolSpace{Size: 64000000, Free: 1000}, ""},
 		{"in another layout", space(view, "\r\nFREE\t0 bytes\r\nSIZE 5 bytes\r\nused 5\r\n"), 1, observe.PoolSpace{Size: 5}, ""},
 		{"without a limit", space(view, "size *NOMAX\nfree *NOMAX\n"), 1, observe.PoolSpace{Unlimited: true}, ""},
 		{"a user pool", space("SPACE QM1: 2", "size 10\nfree 9\n"), 2, observe.PoolSpace{Size: 10, Free: 9}, ""},
@@ -30,27 +30,27 @@ func TestReadSpace(t *testing.T) {
 
 		{"pool not known", space(view, "size 5\nfree 5\n"), 0, observe.PoolSpace{}, "is not known"},
 		{"no such number", space(view, "size 5\nfree 5\n"), 256, observe.PoolSpace{}, "is not known"},
-		{"nobody answers", &system{}, 1, observe.PoolSpace{}, "not answered: SPACE QM1: *SYSTEM; not answered: SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='1'"},
-		{"no size", space(view, "free 5\n"), 1, observe.PoolSpace{}, `size "" and free "5"`},
-		{"no number", space(view, "size 5 GiB\nfree 5\n"), 1, observe.PoolSpace{}, `"size 5 GiB" is no number`},
-		{"twice", space(view, "size 5\nfree 5\nfree 6\n"), 1, observe.PoolSpace{}, "free twice"},
-		{"more free than there is", space(view, "size 5\nfree 6\n"), 1, observe.PoolSpace{}, `free "6"`},
+		{"no response", &fakeSystem{}, 1, observe.PoolSpace{}, "no response: SPACE QM1: *SYSTEM; no response: SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='1'"},
+		{"no size", space(view, "free 5\n"), 1, observe.PoolSpace{}, `size "" or free space "5"`},
+		{"no number", space(view, "size 5 GiB\nfree 5\n"), 1, observe.PoolSpace{}, `"size 5 GiB" is not a number`},
+		{"twice", space(view, "size 5\nfree 5\nfree 6\n"), 1, observe.PoolSpace{}, "duplicate free"},
+		{"more free than there is", space(view, "size 5\nfree 6\n"), 1, observe.PoolSpace{}, `free space "6"`},
 		{"half a limit", space(view, "size *NOMAX\nfree 6\n"), 1, observe.PoolSpace{}, `size "*nomax"`},
 		{"no row", space("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='9'", poolRows), 9, observe.PoolSpace{}, "no row for ASP 9"},
-		{"no capacity", space("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='3'", poolRows), 3, observe.PoolSpace{}, "line 4: 0 of 0"},
-		{"more available", space("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='4'", poolRows), 4, observe.PoolSpace{}, "line 5: 11 of 10"},
+		{"no capacity", space("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='3'", poolRows), 3, observe.PoolSpace{}, "line 4: implausible capacity: 0 of 0"},
+		{"more available", space("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='4'", poolRows), 4, observe.PoolSpace{}, "line 5: implausible capacity: 11 of 10"},
 		{"capacity in words", space("SQL QM1: QSYS2.ASP_INFO ASP_NUMBER='5'", poolRows), 5, observe.PoolSpace{}, "line 6: TOTAL_CAPACITY"},
 		{"a column is missing", space(pools, "ASP_NUMBER,TOTAL_CAPACITY\n1,5\n"), 1, observe.PoolSpace{}, "no column TOTAL_CAPACITY_AVAILABLE"},
-		{"torn", space(pools, "ASP_NUMBER,\"TOTAL"), 1, observe.PoolSpace{}, "reading the header"},
+		{"truncated", space(pools, "ASP_NUMBER,\"TOTAL"), 1, observe.PoolSpace{}, "reading the header"},
 	}
 	for _, test := range tests {
-		got, err := ReadSpace(t.Context(), test.system, theTarget, test.asp)
-		if got != test.want || (err == nil) != (test.says == "") || err != nil && !strings.Contains(err.Error(), test.says) {
+		got, err := ReadSpace(t.Context(), test.system, testTarget, test.asp)
+		if got != test.want || (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
 			t.Errorf("%s: %+v, %v", test.name, got, err)
 		}
 	}
-	if _, err := ReadSpace(t.Context(), &system{}, theTarget, 1); !errors.As(err, new(*mq.NotAnswered)) {
-		t.Errorf("%v does not say that nobody answered", err)
+	if _, err := ReadSpace(t.Context(), &fakeSystem{}, testTarget, 1); !errors.As(err, new(*mq.NotAnswered)) {
+		t.Errorf("got %v, want a no-response error", err)
 	}
 }
 

@@ -1,0 +1,237 @@
+package ibmi
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// archivedReceiver is a receiver that has at least one copy in a store.
+type archivedReceiver struct {
+	lifetime
+	key      observe.CopyKey
+	copy     recovery.Copy // a verified copy, if there is one
+	verified bool          // if false, the copy only shows that the receiver existed
+}
+
+// boundary is the start or end of a receiver, where a neighbour is searched for.
+type boundary struct {
+	id     recovery.SegmentID
+	at     mq.Stamp           // attach or detach time
+	number uint64             // first or last sequence number; 0 if unknown
+	link   recovery.SegmentID // previous or next link; empty if none
+}
+
+func (k *archivedReceiver) startBoundary() boundary {
+	return boundary{id: k.key.Segment, at: k.start, number: k.key.First}
+}
+func (k *archivedReceiver) endBoundary() boundary {
+	return boundary{id: k.key.Segment, at: k.end, number: k.key.Last}
+}
+func (r Receiver) startBoundary() boundary { return boundary{r.ID, r.Attach, r.First, r.Previous} }
+func (r Receiver) endBoundary() boundary   { return boundary{r.ID, r.Detach, r.Last, r.Next} }
+
+// archiveIndex finds archived receivers by name and by adjacency.
+type archiveIndex struct {
+	all    []*archivedReceiver // sorted by attach time
+	byName map[recovery.SegmentID][]*archivedReceiver
+	ends   boundaryIndex // by detach time and last sequence number
+	begins boundaryIndex // by attach time and first sequence number
+	// names that are listed or already on the timeline
+	taken  map[recovery.SegmentID]bool
+	cursor int // index in all of the next candidate for beforeGap
+}
+
+// newArchiveIndex indexes the copies that include accepts. A copy without a detach time
+// is skipped, because it may have been made while the receiver was attached.
+func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bool) *archiveIndex {
+	s := &archiveIndex{
+		byName: make(map[recovery.SegmentID][]*archivedReceiver), taken: make(map[recovery.SegmentID]bool),
+		ends: newBoundaryIndex(), begins: newBoundaryIndex(),
+	}
+	known := make(map[observe.CopyKey]*archivedReceiver)
+	for _, c := range copies {
+		key := observe.KeyOf(c)
+		if key.Opened == 0 || key.Closed == 0 || !include(c.Segment) {
+			continue
+		}
+		k := known[key]
+		if k == nil {
+			k = &archivedReceiver{lifetime{start: mq.StampOrZero(c.Opened), end: mq.StampOrZero(c.Closed)}, key, c, false}
+			known[key] = k
+			s.all = append(s.all, k)
+		}
+		if c.Verified && !k.verified {
+			k.copy, k.verified = c, true
+		}
+	}
+	slices.SortStableFunc(s.all, func(a, b *archivedReceiver) int {
+		return cmp.Or(cmp.Compare(a.key.Opened, b.key.Opened), cmp.Compare(a.key.First, b.key.First))
+	})
+	for _, k := range s.all {
+		s.byName[k.key.Segment] = append(s.byName[k.key.Segment], k)
+		s.ends.add(k.key.Closed, k.key.Last, k)
+		s.begins.add(k.key.Opened, k.key.First, k)
+	}
+	s.cursor = len(s.all) - 1
+	return s
+}
+
+// boundaryIndex finds receivers by the second of a boundary and either the sequence
+// number or the number in the name. The second alone is not selective enough: images of
+// deep queues fill several receivers per second.
+type boundaryIndex struct {
+	bySequence, byNameNumber map[boundaryKey][]*archivedReceiver
+	byTime                   map[int64][]*archivedReceiver
+}
+
+type boundaryKey struct {
+	second int64
+	number uint64
+}
+
+// noNameNumber is the key of names that MQ did not generate.
+const noNameNumber = numberRange
+
+func newBoundaryIndex() boundaryIndex {
+	return boundaryIndex{make(map[boundaryKey][]*archivedReceiver), make(map[boundaryKey][]*archivedReceiver), make(map[int64][]*archivedReceiver)}
+}
+
+func (s boundaryIndex) add(second int64, number uint64, k *archivedReceiver) {
+	if number > 0 {
+		s.bySequence[boundaryKey{second, number}] = append(s.bySequence[boundaryKey{second, number}], k)
+	}
+	key := boundaryKey{second, noNameNumber}
+	if name, ok := parseReceiverName(k.key.Segment.Name); ok {
+		key.number = uint64(name.number)
+	}
+	s.byNameNumber[key] = append(s.byNameNumber[key], k)
+	s.byTime[second] = append(s.byTime[second], k)
+}
+
+// near returns the receivers within one second of e that have the wanted sequence number
+// or a neighbour's name. The result may contain duplicates.
+func (s boundaryIndex) near(e boundary, wanted uint64, step int) []*archivedReceiver {
+	name, generated := parseReceiverName(e.id.Name)
+	number := uint64(name.number+step+numberRange) % numberRange
+	if link, ok := parseReceiverName(e.link.Name); ok {
+		number = uint64(link.number)
+	} else if e.link.Name != "" {
+		generated = false
+	}
+	var found []*archivedReceiver
+	for second := e.at.UnixOrZero() - 1; second <= e.at.UnixOrZero()+1; second++ {
+		if !generated {
+			found = append(found, s.byTime[second]...)
+			continue
+		}
+		if wanted > 0 {
+			found = append(found, s.bySequence[boundaryKey{second, wanted}]...)
+		}
+		found = append(found, s.byNameNumber[boundaryKey{second, number}]...)
+		found = append(found, s.byNameNumber[boundaryKey{second, noNameNumber}]...)
+	}
+	return found
+}
+
+// before returns the archived receiver that directly precedes next, or nil if there is
+// none or several match equally well. The times must match, and so must the sequence
+// numbers if both are known and have not restarted at 1. Both checks are needed because a
+// queue manager restored to an older state reuses sequence numbers. Nothing is sorted by
+// time here, so clock changes do not matter.
+func (s *archiveIndex) before(next boundary) *archivedReceiver {
+	wanted := uint64(0)
+	if next.number > 1 {
+		wanted = next.number - 1
+	}
+	return s.best(next, s.ends.near(next, wanted, -1), -1, func(k *archivedReceiver) boundaryMatch {
+		return boundaryMatch{k.end, wanted > 0 && k.key.Last == wanted, wanted > 0 && k.key.Last > 0 && k.key.Last != wanted}
+	})
+}
+
+// after is like before, for the receiver that directly follows previous.
+func (s *archiveIndex) after(previous boundary) *archivedReceiver {
+	wanted := uint64(0)
+	if previous.number > 0 {
+		wanted = previous.number + 1
+	}
+	return s.best(previous, s.begins.near(previous, wanted, 1), 1, func(k *archivedReceiver) boundaryMatch {
+		return boundaryMatch{k.start, wanted > 0 && k.key.First == wanted, wanted > 0 && k.key.First > 1 && k.key.First != wanted}
+	})
+}
+
+// boundaryMatch describes how a candidate meets a boundary.
+type boundaryMatch struct {
+	at           mq.Stamp
+	byNumber     bool
+	contradicted bool // the sequence numbers do not fit
+}
+
+// best returns the best matching candidate, or nil on a tie. It ranks by sequence number,
+// then exact second, then name. A candidate must match the boundary's link if it has one.
+// Among generated names, a matching time alone is not enough.
+func (s *archiveIndex) best(e boundary, candidates []*archivedReceiver, step int, match func(*archivedReceiver) boundaryMatch) *archivedReceiver {
+	var found *archivedReceiver
+	bestScore, tied := -1, false
+	for _, k := range candidates {
+		id, j := k.key.Segment, match(k)
+		if k == found || j.contradicted || s.taken[id] || id == e.id || e.link.Name != "" && e.link != id {
+			continue
+		}
+		neighbour := isNeighbour(e.id.Name, id.Name, step)
+		if !neighbour && !j.byNumber && e.link != id && sameSeries(e.id.Name, id.Name) {
+			continue
+		}
+		score := 0
+		if j.byNumber {
+			score += 4
+		}
+		if j.at.UnixOrZero() == e.at.UnixOrZero() {
+			score += 2
+		}
+		if neighbour {
+			score++
+		}
+		if score >= bestScore {
+			found, bestScore, tied = k, score, score == bestScore
+		}
+	}
+	if tied {
+		return nil
+	}
+	return found
+}
+
+// beforeGap returns the newest archived receiver that certainly precedes next with a gap
+// in between. Its name must be unique in the index.
+func (s *archiveIndex) beforeGap(next boundary) *archivedReceiver {
+	for ; s.cursor >= 0; s.cursor-- {
+		k := s.all[s.cursor]
+		id := k.key.Segment
+		switch {
+		case s.taken[id] || len(s.byName[id]) > 1:
+		case id == next.link || isNeighbour(next.id.Name, id.Name, -1):
+		case k.leavesGap(next):
+			return k
+		}
+	}
+	return nil
+}
+
+// leavesGap reports whether k ended before next began, with something missing in between.
+// If the times match, only the sequence numbers can show a gap.
+func (k *archivedReceiver) leavesGap(next boundary) bool {
+	if k.key.Opened > next.at.UnixOrZero() || k.key.Closed > next.at.UnixOrZero()+1 {
+		return false
+	}
+	if next.number > 1 && k.key.Last > 0 {
+		return k.key.Last+1 < next.number
+	}
+	return !timesMatch(k.end, next.at)
+}
+
+// take marks a name as used on the timeline.
+func (s *archiveIndex) take(id recovery.SegmentID) { s.taken[id] = true }

@@ -1,0 +1,281 @@
+package ibmi
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// testSystems returns the healthy systems whose responses the tests in this file corrupt.
+// No corruption may cause a deletion that the healthy system would not. Three kinds are
+// indistinguishable from valid responses and are exempt:
+//   - missing rows in the holds, in a message queue (operators clear messages), or in a
+//     list of remote journals without a count;
+//   - a value changed to another valid value that nothing else confirms: on the minimal
+//     system, an attach time, the recovery point's time or a status code;
+//   - a missing agent response, which means no rows (docs/transcript.md).
+func testSystems() map[string]*fakeSystem {
+	return map[string]*fakeSystem{"full": fullSystem(), "minimal": minimalSystem(), "archived": archivedSystem()}
+}
+
+var strategies = []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}
+
+type plans map[recovery.Strategy]map[recovery.SegmentID]recovery.VerdictKind
+
+func planAll(t *testing.T, s *fakeSystem) (plans, JournalFacts) {
+	t.Helper()
+	s.userSpaceReads = 0
+	state := s.read(t)
+	all := make(plans)
+	for _, strategy := range strategies {
+		all[strategy] = deletions(state, strategy)
+	}
+	return all, state
+}
+
+// extraDeletion describes a deletion in broken that is not in good, or that skips the
+// archiving that good requires.
+func (good plans) extraDeletion(broken plans) string {
+	for _, strategy := range strategies {
+		for id, kind := range broken[strategy] {
+			if was, ok := good[strategy][id]; !ok || kind == recovery.Delete && was != recovery.Delete {
+				return fmt.Sprintf("%s: %s %s", strategy, id, kind)
+			}
+		}
+	}
+	return ""
+}
+
+func (good plans) isEmpty() bool {
+	for _, strategy := range strategies {
+		if len(good[strategy]) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// requiredResponses are the responses without which deletion is blocked.
+var requiredResponses = []string{"journal", "space", "receivers"}
+
+func TestResponseMissing(t *testing.T) {
+	for name, s := range testSystems() {
+		good, _ := planAll(t, s)
+		for key := range s.responses {
+			if key == "holds" {
+				continue // a missing response means no holds
+			}
+			broken, state := planAll(t, s.without(key))
+			if extra := good.extraDeletion(broken); extra != "" {
+				t.Errorf("%s without %s: %s", name, key, extra)
+			}
+			if slices.Contains(requiredResponses, key) && (!broken.isEmpty() || !hasCode(state, finding.NotAnswered)) {
+				t.Errorf("%s without %s: %v, findings %s", name, key, broken, findingCodes(state))
+			}
+		}
+	}
+}
+
+func TestQueryFails(t *testing.T) {
+	bodies := map[string]finding.Code{
+		"SQL0204 JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n":     finding.ServiceMissing,
+		"[SQL0206] Column NUMBER_JOURNAL_RECEIVERS not in specified tables.": finding.ServiceMissing,
+		"SQLSTATE 42704":           finding.ServiceMissing,
+		"SQL0551 Not authorized.":  finding.FactsUnreadable,
+		"CPF2105 Object not found": finding.FactsUnreadable,
+		"":                         finding.FactsUnreadable,
+	}
+	for name, s := range testSystems() {
+		good, _ := planAll(t, s)
+		for key := range s.responses {
+			for body, code := range bodies {
+				broken, state := planAll(t, s.failing(key, body))
+				if extra := good.extraDeletion(broken); extra != "" {
+					t.Errorf("%s, %s fails with %q: %s", name, key, body, extra)
+				}
+				if key == "store" {
+					code = finding.StoreUnreadable // whatever the message
+				}
+				mustBlock := slices.Contains(requiredResponses, key) || slices.Contains([]string{"store", "holds", "history"}, key)
+				if mustBlock && (!broken.isEmpty() || !hasCode(state, code)) {
+					t.Errorf("%s, %s fails with %q: %v, findings %s", name, key, body, broken, findingCodes(state))
+				}
+			}
+		}
+	}
+}
+
+// A failed second reading of AMQJRNINF blocks deletion too.
+func TestSecondReadingBroken(t *testing.T) {
+	for name, s := range testSystems() {
+		for _, broken := range []*fakeSystem{s.failing("space again", "CPF9801"), s.with("space again", ""), s.with("space again", "AMQA000008LIBA")} {
+			if plan, state := planAll(t, broken); !plan.isEmpty() {
+				t.Errorf("%s: %v, findings %s", name, plan, findingCodes(state))
+			}
+		}
+	}
+}
+
+// Holds truncated at a line boundary are exempt: they are a valid, shorter list.
+func TestResponseTruncated(t *testing.T) {
+	for name, s := range testSystems() {
+		good, _ := planAll(t, s)
+		for key, body := range s.responses {
+			if coveredByFull(name, key, body) {
+				continue
+			}
+			for i := 0; i < len(body); i += stride {
+				if key == "holds" && (i == 0 || body[i-1] == '\n' || body[i] == '\n' && strings.Count(body[:i], "\n") == 0) {
+					continue
+				}
+				broken, state := planAll(t, s.with(key, body[:i]))
+				if extra := good.extraDeletion(broken); extra != "" {
+					t.Fatalf("%s, %s cut at %d (%q): %s; findings %s", name, key, i, tail(body[:i]), extra, findingCodes(state))
+				}
+				if slices.Contains(requiredResponses, key) && strings.TrimSpace(body[:i]) == "" && !broken.isEmpty() {
+					t.Fatalf("%s, %s empty: %v", name, key, broken)
+				}
+			}
+		}
+	}
+}
+
+// coveredByFull reports whether the same response is already tested on the full system.
+// The store's response is always tested, since it matters more when receivers are
+// archived.
+func coveredByFull(name, key, body string) bool {
+	return name == "archived" && key != "store" && body == fullSystem().responses[key]
+}
+
+func tail(body string) string { return body[max(0, len(body)-40):] }
+
+func TestResponseMissingLine(t *testing.T) {
+	for name, s := range testSystems() {
+		good, _ := planAll(t, s)
+		for key, body := range s.responses {
+			lines := strings.SplitAfter(strings.TrimSuffix(body, "\n"), "\n")
+			for i := range lines {
+				if key == "holds" && i > 0 {
+					continue
+				}
+				rest := strings.Join(slices.Concat(lines[:i], lines[i+1:]), "")
+				if i == 0 && slices.Contains([]string{"holds", "store", "history"}, key) && rest == "" {
+					continue // an empty agent response means no rows
+				}
+				broken, state := planAll(t, s.with(key, rest))
+				if extra := good.extraDeletion(broken); extra != "" {
+					t.Errorf("%s, %s without line %d (%s): %s; findings %s", name, key, i+1, lines[i], extra, findingCodes(state))
+				}
+			}
+		}
+	}
+}
+
+// unconfirmed lists the responses of the minimal system that nothing else confirms.
+var unconfirmed = []string{"space", "receivers"}
+
+// bitsToFlip returns all bits for responses that contain recovery points, and one random
+// bit for the others.
+func bitsToFlip(key string, random *rand.Rand) []int {
+	if key == "space" || key == "status" {
+		return []int{0, 1, 2, 3, 4, 5, 6, 7}
+	}
+	return []int{random.IntN(8)}
+}
+
+// The unconfirmed responses are covered by TestMinimalResponseBitFlip.
+func TestResponseBitFlip(t *testing.T) {
+	for name, s := range testSystems() {
+		good, _ := planAll(t, s)
+		for key, body := range s.responses {
+			if key == "holds" || coveredByFull(name, key, body) || name == "minimal" && slices.Contains(unconfirmed, key) {
+				continue
+			}
+			random := testrun.Rand(len(body)) // independent of the map order
+			for i := 0; i < len(body); i += stride {
+				for _, bit := range bitsToFlip(key, random) {
+					corrupted := []byte(body)
+					corrupted[i] ^= 1 << bit
+					broken, state := planAll(t, s.with(key, string(corrupted)))
+					if extra := good.extraDeletion(broken); extra != "" {
+						t.Errorf("%s, %s with %q for %q after %q: %s; findings %s", name, key, corrupted[i], body[i], tail(body[:i]), extra, findingCodes(state))
+					}
+				}
+			}
+		}
+	}
+}
+
+// A flipped bit in an unconfirmed response never deletes the attached receiver or one
+// with an unknown status, and deletes nothing under fast-startup, which has no restart
+// point here. It causes extra deletions only if the result is another valid value.
+func TestMinimalResponseBitFlip(t *testing.T) {
+	s := minimalSystem()
+	good, _ := planAll(t, s)
+	for _, key := range unconfirmed {
+		body := s.responses[key]
+		for i := 0; i < len(body); i += stride {
+			for bit := range 8 {
+				corrupted := []byte(body)
+				corrupted[i] ^= 1 << bit
+				broken, state := planAll(t, s.with(key, string(corrupted)))
+				if len(broken[recovery.FastStartup]) > 0 {
+					t.Errorf("%s: %q at %d: %v", key, corrupted[i], i, broken)
+				}
+				for _, r := range state.Receivers {
+					for _, strategy := range strategies {
+						if _, ok := broken[strategy][r.ID]; ok && (r.State == recovery.Current || r.State == recovery.StateUnknown) {
+							t.Errorf("%s: %q at %d: %s is deleted, but is %s", key, corrupted[i], i, r.ID, r.State)
+						}
+					}
+				}
+				if good.extraDeletion(broken) != "" && !(isValueChar(body[i]) && (isValueChar(corrupted[i]) || corrupted[i] == '\f' || corrupted[i] == '\v')) {
+					t.Errorf("%s: %q for %q at %d: %s", key, corrupted[i], body[i], i, good.extraDeletion(broken))
+				}
+			}
+		}
+	}
+}
+
+// isValueChar reports whether b can occur in a name, time or code. The caller also allows
+// form feeds, which are trimmed and leave a shorter name.
+func isValueChar(b byte) bool {
+	return b >= '0' && b <= '9' || b >= 'A' && b <= 'Z' || strings.IndexByte("$#@_.", b) >= 0
+}
+
+// Each response is replaced by random bytes and by the response to another query.
+func TestResponseGarbage(t *testing.T) {
+	for name, s := range testSystems() {
+		random := testrun.Rand(len(name))
+		good, _ := planAll(t, s)
+		others := slices.Sorted(maps.Keys(s.responses))
+		for _, key := range others {
+			for n := range 40 {
+				body := make([]byte, random.IntN(200))
+				for i := range body {
+					body[i] = byte(random.Uint32())
+				}
+				if n < len(others) {
+					body = []byte(s.responses[others[n]])
+				}
+				if key == "holds" && len(strings.TrimSpace(string(body))) == 0 {
+					continue
+				}
+				broken, state := planAll(t, s.with(key, string(body)))
+				if extra := good.extraDeletion(broken); extra != "" {
+					t.Errorf("%s, %s is %q: %s; findings %s", name, key, body, extra, findingCodes(state))
+				}
+			}
+		}
+	}
+}
+
+// stride is the distance between the bytes of a response that tests corrupt.
+var stride = testrun.Pick(7, 1)

@@ -1,0 +1,280 @@
+package ibmi
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// readOperatorMessages checks QSYSOPR and the journal's message queue for damage, a
+// failed receiver switch, stopped journaling and jobs that wait for a reply.
+func (jr *journalReader) readOperatorMessages() {
+	var attached mq.Stamp
+	for _, r := range jr.chain.receivers {
+		if r.State == recovery.Current {
+			attached = r.Attach
+		}
+	}
+	queues := []recovery.SegmentID{{Library: "QSYS", Name: "QSYSOPR"}}
+	if q := jr.state.Journal.MessageQueue; q.Library != "" && q.Name != "" && q.Name != "QSYSOPR" {
+		queues = append(queues, q)
+	}
+	var waiting []inquiry
+	for _, q := range queues {
+		t, ok := jr.queryTable(fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", q.Library, q.Name), true)
+		if !ok {
+			continue
+		}
+		found, err := filterMessages(t, q.Library, q.Name, clashMessage, stoppedMessage, writeFailedMessage, unsavedMessage, inactiveMessage,
+			journalDamageMessage, receiverDamageMessage, partialDamageMessage)
+		if err != nil {
+			jr.AddFinding(finding.NotChecked, "not checked: journal failure messages on %s: %v", q, err)
+		}
+		jr.reportDamage(found, q)
+		jr.recordNameClash(found, attached, q)
+		waiting = append(waiting, openInquiries(t, found, q)...)
+	}
+	if m := jr.state.Messages; !m.Clash.IsZero() {
+		jr.AddFinding(finding.NameClash, "CPI70E3 on %s at %s: %s", m.ClashQueue, m.Clash, m.ClashText)
+	}
+	jr.reportJournalingStopped(waiting)
+	jr.reportWaitingJobs(waiting)
+}
+
+// recordNameClash records a message that no new receiver could be attached, after which
+// the attached one grows without limit. A message older than the attached receiver is
+// obsolete.
+func (jr *journalReader) recordNameClash(found []message, attached mq.Stamp, queue recovery.SegmentID) {
+	for _, m := range found {
+		if m.id == clashMessage && !attached.IsZero() && m.sent.After(attached.Time) && jr.mentionsJournal(m) {
+			jr.state.Messages.Clash, jr.state.Messages.ClashText, jr.state.Messages.ClashQueue = m.sent, m.row.Text("MESSAGE_TEXT"), queue.String()
+		}
+	}
+}
+
+// mentionsJournal reports whether a message may be about this journal. The text is
+// undocumented, so one that names no journal counts too.
+func (jr *journalReader) mentionsJournal(m message) bool {
+	text := m.row.Raw("MESSAGE_TEXT") + m.row.Raw("MESSAGE_TOKENS")
+	// Every queue manager has an AMQAJRN, so the library decides where it is given.
+	if qualifiedJournal.MatchString(m.row.Raw("MESSAGE_TEXT")) {
+		return m.mentions(jr.state.Journal.Library, jr.state.Journal.Name)
+	}
+	return strings.Contains(text, jr.state.Journal.Name) || !strings.Contains(text, "JRN")
+}
+
+// qualifiedJournal matches the name of an MQ journal together with a library.
+var qualifiedJournal = regexp.MustCompile(`/AMQ[A-Z]JRN|AMQ[A-Z]JRN in (?:library )?[A-Z$#@][A-Z0-9$#@_.]`)
+
+// reportDamage reports the newest damage message that still applies.
+func (jr *journalReader) reportDamage(found []message, queue recovery.SegmentID) {
+	for _, m := range slices.Backward(found) {
+		if jr.damageApplies(m) {
+			jr.AddFinding(finding.LogDamageReported, "%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT"))
+			return
+		}
+	}
+}
+
+// damageApplies reports whether m is about damage to this journal with no
+// entry written since, or to a receiver that may still be in the chain.
+func (jr *journalReader) damageApplies(m message) bool {
+	journal := jr.state.Journal
+	switch m.id {
+	case journalDamageMessage:
+		return m.mentions(journal.Library, journal.Name) && jr.clock.mayFollow(m.sent, jr.lastWritten())
+	case receiverDamageMessage, partialDamageMessage:
+		if len(jr.chain.receivers) == 0 {
+			return m.mentions(journal.Library, journal.Library) // no list: any receiver in the library
+		}
+		return slices.ContainsFunc(jr.chain.receivers, func(r Receiver) bool {
+			return m.mentions(r.ID.Library, r.ID.Name) && jr.clock.mayFollow(m.sent, r.Attach)
+		})
+	}
+	return false
+}
+
+// inquiry is a message that is waiting for a reply.
+type inquiry struct {
+	message
+	queue          recovery.SegmentID
+	repliesVisible bool   // the response has the columns that link replies to inquiries
+	reply          string // set for a CPA7090 that was answered but not retried
+}
+
+// openInquiries returns the inquiries that have no reply message with their key. It also
+// returns failed journal writes that were not retried, since a reply list may cancel them
+// automatically.
+func openInquiries(t *mq.Table, found []message, queue recovery.SegmentID) []inquiry {
+	replied := make(map[string]string)
+	for _, row := range t.Rows() {
+		key := strings.ToUpper(row.Text("ASSOCIATED_MESSAGE_KEY"))
+		if key != "" && row.Is("MESSAGE_QUEUE_LIBRARY", queue.Library) && row.Is("MESSAGE_QUEUE_NAME", queue.Name) {
+			replied[key] = specialValue(row, "MESSAGE_TEXT")
+		}
+	}
+	repliesVisible := t.Has("ASSOCIATED_MESSAGE_KEY") && t.Has("MESSAGE_KEY")
+	var waiting []inquiry
+	for _, m := range found {
+		kind := specialValue(m.row, "MESSAGE_TYPE") // INQUIRY, REPLY, or SENDER: the sender's own copy
+		reply, answered := replied[strings.ToUpper(m.row.Text("MESSAGE_KEY"))]
+		switch {
+		case m.id == writeFailedMessage:
+			waiting = append(waiting, inquiry{m, queue, true, ""})
+		case m.id == clashMessage || kind != "" && kind != "INQUIRY":
+		case !answered || m.id == stoppedMessage && reply != "R":
+			waiting = append(waiting, inquiry{m, queue, repliesVisible, reply})
+		}
+	}
+	return waiting
+}
+
+// reportJournalingStopped reports a CPA7090 or CPF7091 that no later recovery point
+// supersedes. It does not block deletion, which may be the cure.
+func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
+	var newest inquiry
+	count := 0
+	for _, q := range waiting {
+		if q.id != stoppedMessage && q.id != writeFailedMessage || !q.mentions(jr.state.Journal.Library, jr.state.Journal.Name) || !jr.clock.mayFollow(q.sent, jr.lastWritten()) {
+			continue
+		}
+		if count++; count == 1 || q.sent.After(newest.sent.Time) {
+			newest = q
+		}
+	}
+	if count == 0 {
+		return
+	}
+	jr.AddFinding(finding.JournalingStopped, "no entry could be written to %s/%s%s: %s%s",
+		jr.state.Journal.Library, jr.state.Journal.Name, newest.reason(), newest.describe(), moreSuffix(count))
+}
+
+// lastWritten returns the latest time at which the journal is known to have accepted
+// entries.
+func (jr *journalReader) lastWritten() mq.Stamp {
+	newest := jr.published
+	for _, m := range jr.points {
+		if m.entry.After(newest.Time) {
+			newest = m.entry
+		}
+	}
+	return newest
+}
+
+// reportWaitingJobs reports jobs that wait for a reply while deleting a receiver. Their
+// lock makes later deletes of that receiver fail.
+func (jr *journalReader) reportWaitingJobs(waiting []inquiry) {
+	newest := make(map[recovery.SegmentID]inquiry)
+	counts := make(map[recovery.SegmentID]int)
+	for _, q := range waiting {
+		id, ok := jr.inquirySubject(q)
+		if !ok {
+			continue
+		}
+		if counts[id]++; counts[id] == 1 || q.sent.After(newest[id].sent.Time) {
+			newest[id] = q
+		}
+	}
+	for _, r := range jr.chain.receivers {
+		if q, ok := newest[r.ID]; ok {
+			jr.AddFinding(finding.JobWaiting, "%s is waiting for a reply about %s, which %s; reply I to delete it or C to keep it: %s%s",
+				cmp.Or(q.job(), "a job"), r.ID, deleteInquiries[q.id], q.describe(), moreSuffix(counts[r.ID]))
+		}
+	}
+}
+
+// deleteInquiries maps the inquiries that deleting a receiver can raise to their cause.
+var deleteInquiries = map[string]string{
+	unsavedMessage:  "was never saved",
+	inactiveMessage: "an inactive remote journal may lack",
+}
+
+// inquirySubject returns the receiver that a delete inquiry is about. A receiver with the
+// same name that was attached later does not match.
+func (jr *journalReader) inquirySubject(q inquiry) (recovery.SegmentID, bool) {
+	if deleteInquiries[q.id] == "" {
+		return recovery.SegmentID{}, false
+	}
+	for _, r := range jr.chain.receivers {
+		if q.mentions(r.ID.Library, r.ID.Name) && jr.clock.mayFollow(q.sent, r.Attach) {
+			return r.ID, true
+		}
+	}
+	return recovery.SegmentID{}, false
+}
+
+func moreSuffix(count int) string {
+	if count == 1 {
+		return ""
+	}
+	return fmt.Sprintf("; %d more like it", count-1)
+}
+
+// job describes the job that sent the inquiry, or returns "" if it is unknown.
+func (q inquiry) job() string {
+	if name := q.row.Text("FROM_JOB"); name != "" {
+		return "job " + name
+	}
+	return ""
+}
+
+// describe identifies the message so that an operator can reply to it.
+func (q inquiry) describe() string {
+	text := fmt.Sprintf("%s on %s, sent %s", q.id, q.queue, q.sent)
+	if job := q.job(); job != "" && q.id == stoppedMessage {
+		text += " by " + job
+	}
+	if q.reply != "" {
+		text += ", answered with " + q.reply
+	}
+	if !q.repliesVisible {
+		text += " (it may have been answered: the reply columns are missing)"
+	}
+	return text
+}
+
+// mentions reports whether the message names an object and its library, as words of its
+// text or as 10-character fields of its substitution data.
+func (m message) mentions(library, name string) bool {
+	words := strings.FieldsFunc(m.row.Raw("MESSAGE_TEXT")+" "+m.row.Raw("MESSAGE_SECOND_LEVEL_TEXT"), func(c rune) bool {
+		return c != '.' && c != '_' && !strings.ContainsRune("$#@", c) && (c < '0' || c > '9') && (c < 'A' || c > 'Z')
+	})
+	for i := range words {
+		words[i] = strings.TrimRight(words[i], ".") // only trailing dots: a library name may contain one
+	}
+	for tokens := m.row.Raw("MESSAGE_TOKENS"); tokens != ""; {
+		size := min(len(tokens), 10)
+		words = append(words, strings.TrimSpace(tokens[:size]))
+		tokens = tokens[size:]
+	}
+	return slices.Contains(words, name) && slices.Contains(words, library)
+}
+
+// reasonPattern finds the reason code in an English message. Other languages are not
+// supported.
+var reasonPattern = regexp.MustCompile(`(?i)\breason(?: code)?(?: is)?:? (\d{1,2})\b`)
+
+// stopReasons describes the reason codes of CPA7090.
+var stopReasons = map[string]string{
+	"1": "there is no space", "2": "the journal is damaged", "3": "a receiver is damaged", "4": "the sequence numbers are used up",
+	"5": "internal journal failure", "7": "the attached receiver is offline", "8": "the journal is offline",
+	"11": "it is a remote journal", "15": "internal error",
+	"9": "a new receiver is needed", "10": "the journal is inactive", "12": "the entry is too long",
+	"13": "there is no large space", "14": "the journal is in standby state",
+}
+
+// reason formats the reason code of a CPA7090, or returns "" if there is none.
+func (q inquiry) reason() string {
+	for _, column := range []string{"MESSAGE_TEXT", "MESSAGE_SECOND_LEVEL_TEXT"} {
+		if found := reasonPattern.FindStringSubmatch(q.row.Raw(column)); found != nil {
+			return fmt.Sprintf(" (reason %s: %s)", found[1], cmp.Or(stopReasons[found[1]], "unknown reason code"))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,130 @@
+package ibmi
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+func TestNameClash(t *testing.T) {
+	queue := "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
+	tests := []struct {
+		name   string
+		system *fakeSystem
+		want   string // queue and time
+	}{
+		{"older than the attached receiver", fullSystem(), ""},
+		{"newer than the attached receiver", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18"), "QSYS/QSYSOPR 2026-05-27 18:00:00"},
+		{"of another journal", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18").edited(t, "operator", "AMQAJRN", "AMQBJRN"), ""},
+		{"naming no journal", fullSystem().edited(t, "operator", "2026-05-20-01", "2026-05-27-18").edited(t, "operator", "journal AMQAJRN in LIBA", "no receiver"), "QSYS/QSYSOPR 2026-05-27 18:00:00"},
+		{"on the journal's own queue", fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSG,LIBA").
+			with("journal queue", queue+"LIBA,JRNMSG,CPI70E3,2026-05-27-19.00.00,AMQAJRN\n"), "LIBA/JRNMSG 2026-05-27 19:00:00"},
+		{"a queue without times", fullSystem().with("operator", "MESSAGE_ID\nCPI70E3\n"), ""},
+		{"a queue that is unreadable", fullSystem().failing("operator", "CPF9802"), ""},
+	}
+	for _, test := range tests {
+		state := test.system.read(t)
+		got := strings.TrimSpace(state.Messages.ClashQueue + " " + state.Messages.Clash.String())
+		wantFindings := ""
+		if test.want != "" {
+			wantFindings = "name-clash"
+		}
+		if got != test.want || findingCodes(state) != wantFindings {
+			t.Errorf("%s: %q, findings %s", test.name, got, findingCodes(state))
+		}
+	}
+}
+
+const operatorHeader = "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TYPE,MESSAGE_TIMESTAMP,MESSAGE_KEY,ASSOCIATED_MESSAGE_KEY,FROM_JOB,MESSAGE_TEXT,MESSAGE_TOKENS\n"
+
+// Open inquiries are reported but do not block deletion, which may free the space that
+// the journal needs.
+func TestInquiries(t *testing.T) {
+	const stopped = "Entry not journaled to journal AMQAJRN in LIBA, receiver AMQA000010 in LIBA. Reason code 1. (C R)"
+	const unsaved = "Receiver AMQA000009 in LIBA never fully saved. (I C)"
+	row := func(id, kind, clock, key, replyTo, job, text string) string {
+		return "QSYS,QSYSOPR," + id + "," + kind + ",2026-05-27-" + clock + ".000000," + key + "," + replyTo + "," + job + ",\"" + text + "\",\n"
+	}
+	unsavedInquiry := row("CPA7025", "INQUIRY", "18.00.00", "0A", "", "1/QMQM/PRUNE", unsaved)
+	tests := []struct {
+		name string
+		rows string
+		code finding.Code // empty if none
+		want string       // substring of the finding
+	}{
+		{"journaling has stopped", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "1/QMQM/AMQZLAA0", stopped), finding.JournalingStopped,
+			"no entry could be written to LIBA/AMQAJRN (reason 1: there is no space): CPA7090 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00 by job 1/QMQM/AMQZLAA0"},
+		{"sequence numbers", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 4")), finding.JournalingStopped, "(reason 4: the sequence numbers are used up): CPA7090 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
+		{"unknown reason", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 77")), finding.JournalingStopped, "(reason 77: unknown reason code)"},
+		{"in another language", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", "Eintrag in AMQAJRN in LIBA nicht aufgezeichnet. Ursachencode 1."), finding.JournalingStopped, "LIBA/AMQAJRN: CPA7090"},
+		{"several jobs", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("CPA7090", "INQUIRY", "18.30.00", "0B", "", "", stopped), finding.JournalingStopped, "sent 2026-05-27 18:30:00; 1 more like it"},
+		{"answered", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "0a", "", "R"), "", ""},
+		{"another was answered", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "09", "", "R"), finding.JournalingStopped, ""},
+		{"recovery points came after it", row("CPA7090", "INQUIRY", "17.29.59", "0A", "", "", stopped), "", ""},
+		{"of another journal", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "LIBA", "LIBAB")), "", ""},
+		{"the sender's copy", row("CPA7090", "SENDER", "18.00.00", "0A", "", "", stopped), "", ""},
+
+		{"a delete waits", unsavedInquiry, finding.JobWaiting, "job 1/QMQM/PRUNE is waiting for a reply about LIBA/AMQA000009, which was never saved; reply I to delete it or C to keep it: CPA7025 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
+		{"a delete waits for a remote journal", row("CPA705E", "INQUIRY", "18.00.00", "0A", "", "", "Receiver AMQA000009 in LIBA is attached to an inactive remote journal."), finding.JobWaiting, "a job is waiting for a reply about LIBA/AMQA000009, which an inactive remote journal may lack"},
+		{"two about one", unsavedInquiry + row("CPA7025", "INQUIRY", "18.30.00", "0B", "", "2/QMQM/PRUNE", unsaved), finding.JobWaiting, "job 2/QMQM/PRUNE is waiting for a reply about LIBA/AMQA000009"},
+		{"it was answered", unsavedInquiry + row("", "REPLY", "18.01.00", "0B", "0A", "", "C"), "", ""},
+		{"receiver already deleted", strings.ReplaceAll(unsavedInquiry, "AMQA000009", "AMQA000003"), "", ""},
+		{"earlier receiver with the same name", strings.ReplaceAll(unsavedInquiry, "18.00", "14.59"), "", ""},
+		{"of another library", strings.ReplaceAll(unsavedInquiry, "LIBA", "LIBZ"), "", ""},
+		{"by its substitution data", "QSYS,QSYSOPR,CPA7025,INQUIRY,2026-05-27-18.00.00.000000,0A,,,nie gesichert,AMQA000009LIBA      \n", finding.JobWaiting, "LIBA/AMQA000009"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			s := fullSystem().with("operator", operatorHeader+test.rows)
+			if got := s.formatDeletions(t, recovery.Conservative); got != defaultDeletes {
+				t.Errorf("deletes %q", got)
+			}
+			s.userSpaceReads = 0
+			state := s.read(t)
+			if findingCodes(state) != string(test.code) || test.code != "" && !strings.Contains(state.Inventory.Open[0].Text, test.want) {
+				t.Errorf("%v\nwant %s: %s", state.Inventory.Open, test.code, test.want)
+			}
+		})
+	}
+}
+
+// Without the reply columns an inquiry is reported as possibly open. The journal's own
+// message queue is checked too.
+func TestInquiriesWithoutReplyColumns(t *testing.T) {
+	s := fullSystem().edited(t, "journal", "AMQA000010,LIBA,QSYSOPR,QSYS", "AMQA000010,LIBA,JRNMSGQ,LIBA").
+		with("journal queue", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\nCPA7090,2026-05-27-18.00.00,AMQAJRN in LIBA\n")
+	state := s.read(t)
+	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "journaling-stopped" || !strings.HasSuffix(state.Inventory.Open[0].Text, want) {
+		t.Errorf("%v", state.Inventory.Open)
+	}
+}
+
+func TestJournalFailuresAreReported(t *testing.T) {
+	row := func(id, kind, text string) string {
+		return "QSYS,QSYSOPR," + id + "," + kind + ",2026-05-27-19.00.00.000000,0A,,," + text + ",\n"
+	}
+	stopped := row("CPA7090", "INQUIRY", "Entry not journaled to journal AMQAJRN in LIBA. (C R)")
+	damaged := row("CPF8136", "INFORMATIONAL", "Damage on receiver AMQA000009 in LIBA.")
+	for name, test := range map[string]struct{ rows, want string }{
+		"canceled":            {stopped + "QSYS,QSYSOPR,,REPLY,2026-05-27-19.00.01.000000,0B,0A,,C,\n", "journaling-stopped"},
+		"without an inquiry":  {row("CPF7091", "INFORMATIONAL", "Journal AMQAJRN in library LIBA. Reason code 4."), "journaling-stopped"},
+		"invalid time nearby": {strings.Replace(stopped, "2026", "x", 1) + stopped, "journaling-stopped"},
+		"damaged journal":     {row("CPF8135", "INFORMATIONAL", "Damage on journal AMQAJRN in LIBA."), "log-damage-reported"},
+		"damaged receiver":    {damaged, "log-damage-reported"},
+		"partial damage":      {strings.Replace(damaged, "8136", "8137", 1), "log-damage-reported"},
+		"deleted receiver":    {strings.Replace(damaged, "000009", "000003", 1), ""},
+		"other library":       {strings.Replace(damaged, "LIBA", "LIBZ", 1), ""},
+		"CPI70E3":             {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBA."), string(finding.NameClash)},
+		"CPI70E3 elsewhere":   {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBZ."), ""},
+	} {
+		if got := findingCodes(fullSystem().with("operator", operatorHeader+test.rows).read(t)); got != test.want {
+			t.Errorf("%s: findings %q, want %q", name, got, test.want)
+		}
+	}
+	got := findingCodes(fullSystem().without("receivers").with("operator", operatorHeader+stopped+damaged).read(t))
+	if !strings.Contains(got, "not-answered log-damage-reported journaling-stopped") {
+		t.Errorf("without a receiver list: findings %q", got)
+	}
+}

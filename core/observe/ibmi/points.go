@@ -1,0 +1,405 @@
+package ibmi
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// RecoveryPointSources describes the sources of recovery points on IBM i, most trusted
+// first. All available sources are read and the oldest position is used; the order
+// matters only for display.
+func SourcesOfMarks /*rename:SourcesOfMarks:RecoveryPointSources*/ () []string {
+	return []string{
+		"AMQJRNINF, which the queue manager updates whenever it publishes recovery points: the older of the two",
+		"the newest pair of AMQ7460 (restart) and AMQ7462 (media) on QMQMMSG",
+		"RECLOG (restart) and MEDIALOG (media) of DISPLAY QMSTATUS",
+	}
+}
+
+func (jr *journalReader) userSpaceName() string { return jr.state.Journal.Library + "/AMQJRNINF" }
+
+// readPoints reads the recovery points from all sources, most trusted first.
+func (jr *journalReader) readPoints() {
+	if m, ok := jr.readUserSpace(); ok && jr.checkNotFuture(m) {
+		jr.firstReading = m
+		jr.points = append(jr.points, m)
+		if m.name == "" && !m.deleted {
+			jr.AddFinding(finding.RecoveryPointByTime, "%s has a time but no receiver, so the recovery point is located by time alone", m.source)
+		}
+	}
+	jr.readMessages()
+	jr.readStatus()
+	jr.compareSources()
+}
+
+// readUserSpace reads AMQJRNINF. If it is missing, the queue manager has never run at a
+// version that publishes recovery points, and deletion is blocked.
+func (jr *journalReader) readUserSpace() (recoveryPoint, bool) {
+	body, ok := jr.Require(mq.UsrSpc, jr.userSpaceName())
+	if !ok {
+		return recoveryPoint{}, false
+	}
+	m, err := parseUserSpace(body)
+	if err != nil {
+		jr.AddFinding(finding.MarkUnreadable, "user space %s: %v", jr.userSpaceName(), err)
+		return recoveryPoint{}, false
+	}
+	m.source = "AMQJRNINF in " + jr.state.Journal.Library
+	return m, true
+}
+
+// checkNotFuture rejects a recovery point in the future. It allows one hour in case the
+// clock has just gone back.
+func (jr *journalReader) checkNotFuture(m recoveryPoint) bool {
+	if jr.Now.IsZero() || m.entry.IsZero() || m.entry.Sub(jr.Now.Time) <= time.Hour {
+		return true
+	}
+	jr.AddFinding(finding.MarkUnreadable, "%s reports %s, which is in the future: the system clock shows %s", m.source, m.entry, jr.Now)
+	return false
+}
+
+func (jr *journalReader) readMessages() {
+	library := jr.state.Journal.Library
+	t, ok := jr.queryTable("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='"+library+"' MESSAGE_QUEUE_NAME='QMQMMSG'", true)
+	if !ok {
+		return
+	}
+	found, err := filterMessages(t, library, "QMQMMSG", startupMessage, mediaMessage, missingMessage, damageMessage)
+	if err != nil {
+		jr.AddFinding(finding.FactsUnreadable, "QSYS2.MESSAGE_QUEUE_INFO of %s/QMQMMSG: %v", library, err)
+		return
+	}
+	marks, err := newestPair(found, library)
+	if err != nil {
+		jr.AddFinding(finding.MarkUnreadable, "%s/QMQMMSG: %v", library, err)
+	}
+	for _, m := range marks {
+		if jr.checkNotFuture(m) {
+			jr.points = append(jr.points, m)
+		}
+	}
+	jr.readNotices(found)
+}
+
+// readNotices handles the other messages on QMQMMSG. A missing entry (AMQ7432) blocks
+// deletion until the queue manager publishes newer recovery points, which shows that it
+// is running again.
+func (jr *journalReader) readNotices(found []message) {
+	for _, id := range []string{startupMessage, mediaMessage} {
+		if m := lastMessage(found, id); m != nil && m.sent.After(jr.published.Time) {
+			jr.published = m.sent
+		}
+	}
+	for _, m := range found {
+		if m.id == damageMessage && jr.clock.mayFollow(m.sent, jr.published) {
+			jr.state.Messages.Damaged = append(jr.state.Messages.Damaged, fmt.Sprintf("%s sent %s %s", m.id, m.sent, m.row.Text("MESSAGE_TEXT")))
+		}
+	}
+	if m := lastMessage(found, missingMessage); m != nil && jr.clock.mayFollow(m.sent, jr.published) {
+		jr.AddFinding(finding.RecoveryFailed, "%s sent %s: %s", m.id, m.sent, m.row.Text("MESSAGE_TEXT"))
+	}
+}
+
+// readStatus reads RECLOG and MEDIALOG, which are receiver names on IBM i. Other values
+// are ignored.
+func (jr *journalReader) readStatus() {
+	q := mq.Question{Language: mq.MQSC, QueueManager: jr.Target.Name, Text: "DISPLAY QMSTATUS ALL"}
+	got, err := jr.Asker.Ask(jr.Context, q)
+	var failed *mq.Failed
+	body := got.Body // the collector's QSH step records a failure as an ordinary response
+	if errors.As(err, &failed) {
+		body = failed.Body
+	}
+	if mq.NotAvailable.Match(body) {
+		jr.AddFinding(finding.ManagerNotRunning, "DISPLAY QMSTATUS: %s", mq.UnavailableMessage(body))
+		return
+	}
+	if jr.RecordUnanswered(q, err); err != nil {
+		return
+	}
+	response, err := mqsc.ParseAnswer(body)
+	if err != nil {
+		jr.AddFinding(finding.FactsUnreadable, "DISPLAY QMSTATUS: %v", err)
+		return
+	}
+	if response.SyntaxError() {
+		jr.statusMissing = true // this version has no DISPLAY QMSTATUS
+		return
+	}
+	shown := 0
+	for _, object := range response.Objects {
+		if name, ok := object.Get("QMNAME"); ok && name != jr.Target.Name {
+			continue
+		}
+		shown++
+		status, hasStatus := object.Get("STATUS")
+		switch {
+		case !hasStatus:
+			jr.statusMissing = true
+		case status != "RUNNING":
+			jr.AddFinding(finding.ManagerNotRunning, "DISPLAY QMSTATUS reports STATUS(%s)", status)
+		}
+		jr.addStatusPoint(object, "RECLOG", recovery.Restart)
+		jr.addStatusPoint(object, "MEDIALOG", recovery.Media)
+	}
+	if shown == 0 {
+		jr.AddFinding(finding.FactsUnreadable, "DISPLAY QMSTATUS does not show the queue manager: %s", mq.FirstLine(body))
+	}
+}
+
+func (jr *journalReader) addStatusPoint(object mqsc.Object, attribute string, kind recovery.NeedKind) {
+	value, _ := object.Get(attribute)
+	value = strings.TrimSpace(value)
+	if observe.ReceiverPattern.FindString(value) != value || value == "" {
+		return
+	}
+	jr.points = append(jr.points, recoveryPoint{kind: kind, name: value, source: attribute + mq.OfQueueManagerStatus})
+}
+
+// compareSources warns if AMQJRNINF differs from the older of AMQ7460 and AMQ7462, which
+// are written together with it. If it is older than both, it could be either recovery
+// point. It is then also added as a restart point, so that fast-startup respects it.
+func (jr *journalReader) compareSources() {
+	var older mq.Stamp
+	kinds := make(map[recovery.NeedKind]bool)
+	for _, m := range jr.points {
+		if strings.HasPrefix(m.source, "AMQ746") && !m.entry.IsZero() {
+			kinds[m.kind] = true
+			if older.IsZero() || m.entry.Before(older.Time) {
+				older = m.entry
+			}
+		}
+	}
+	first := jr.firstReading.entry
+	if len(kinds) < 2 || first.IsZero() || first.Second().Equal(older.Second().Time) {
+		return
+	}
+	jr.AddFinding(finding.RecoveryPointsDisagree, "AMQJRNINF reports %s, but the older of AMQ7460 and AMQ7462 is %s; the older time is used", first, older)
+	if first.Before(older.Time) {
+		restart := jr.firstReading
+		restart.kind = recovery.Restart
+		restart.source += ", older than both messages"
+		jr.points = append(jr.points, restart)
+	}
+}
+
+// recheckUserSpace reads AMQJRNINF again after the receivers were listed. Moving forward
+// is harmless, since the first reading is used. Moving back indicates another incarnation
+// and blocks deletion, as does a needed receiver that has disappeared.
+func (jr *journalReader) recheckUserSpace() {
+	if jr.firstReading.source == "" {
+		return
+	}
+	observed, now := jr.Observed, jr.Now
+	second, ok := jr.readUserSpace()
+	jr.Observed, jr.Now = observed, now
+	switch {
+	case !ok:
+	case second.deleted && !jr.firstReading.deleted:
+		jr.AddFinding(finding.MarkWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed: a needed receiver was deleted", jr.firstReading, second)
+	case second.entry.Before(jr.firstReading.entry.Time):
+		jr.AddFinding(finding.MarkWentBack, "AMQJRNINF moved back from %s to %s while the receivers were being listed", jr.firstReading, second)
+	case second.entry.After(jr.firstReading.entry.Time):
+		jr.AddFinding(finding.MarkMoved, "AMQJRNINF moved from %s to %s while the receivers were being listed", jr.firstReading, second)
+	case second.name != jr.firstReading.name || second.library != jr.firstReading.library || second.deleted != jr.firstReading.deleted:
+		jr.AddFinding(finding.MarkWentBack, "AMQJRNINF changed from %s to %s while the receivers were being listed", jr.firstReading, second)
+	}
+}
+
+// recoveryPoint is a recovery point as one source reports it: by receiver name, entry
+// time, or both.
+type recoveryPoint struct {
+	kind    recovery.NeedKind
+	library string   // empty if not reported
+	name    string   // receiver name; empty if not reported
+	deleted bool     // the name was all asterisks: the receiver is not on the system
+	entry   mq.Stamp // zero if not reported
+	source  string   // where an operator can verify it
+}
+
+// deletedName is the name that MQ reports for a receiver that is no longer on the system.
+const deletedName = "**********"
+
+// parseUserSpace parses the 37 characters of AMQJRNINF: receiver, library and
+// YYYYMMDDHHMMSSmmm, in ASCII or EBCDIC. Trailing data is an error, since it could be a
+// second entry.
+func parseUserSpace(body []byte) (recoveryPoint, error) {
+	text := decodeUserSpace(body)
+	if len(text) != userSpaceLength {
+		return recoveryPoint{}, fmt.Errorf("it has %d characters instead of %d", len(text), userSpaceLength)
+	}
+	m := recoveryPoint{kind: recovery.Published}
+	name, library, entry := strings.TrimSpace(text[:10]), strings.TrimSpace(text[10:20]), text[20:]
+	switch {
+	case name == deletedName:
+		m.deleted = true
+	case name != "" && !isObjectName(name):
+		return recoveryPoint{}, fmt.Errorf("invalid receiver name %q", name)
+	default:
+		m.name = name
+	}
+	if library != "" && !isObjectName(library) {
+		return recoveryPoint{}, fmt.Errorf("invalid library name %q", library)
+	}
+	m.library = library
+	stamp, err := mq.ParseStamp(entry)
+	if err != nil || stamp.IsZero() {
+		return recoveryPoint{}, fmt.Errorf("invalid entry time %q", entry)
+	}
+	m.entry = stamp
+	return m, nil
+}
+
+const userSpaceLength = 37
+
+// decodeUserSpace converts an EBCDIC or ASCII user space to a string and trims trailing
+// blanks, NULs and line ends.
+func decodeUserSpace(body []byte) string {
+	if len(body) < userSpaceLength || !isEBCDICDigits(body[20:userSpaceLength]) {
+		return strings.TrimRight(string(body), " \r\n\x00")
+	}
+	body = bytes.TrimRight(body, "\x40\x25\x15\x0d\x0a\x00")
+	decoded := make([]rune, len(body))
+	for i, b := range body {
+		decoded[i] = charmap.CodePage037.DecodeByte(b)
+	}
+	return string(decoded)
+}
+
+func isEBCDICDigits(body []byte) bool {
+	for _, b := range body {
+		if b < 0xF0 || b > 0xF9 {
+			return false
+		}
+	}
+	return true
+}
+
+// isObjectName reports whether name is a valid IBM i object name.
+func isObjectName(name string) bool {
+	if name == "" || len(name) > 10 {
+		return false
+	}
+	for i, c := range name {
+		letter := c >= 'A' && c <= 'Z' || strings.ContainsRune("$#@", c)
+		inner := c >= '0' && c <= '9' || c == '_' || c == '.'
+		if !letter && (i == 0 || !inner) {
+			return false
+		}
+	}
+	return true
+}
+
+func (m recoveryPoint) String() string {
+	var parts []string
+	switch {
+	case m.deleted:
+		parts = append(parts, deletedName)
+	case m.name != "":
+		parts = append(parts, m.name)
+	}
+	if !m.entry.IsZero() {
+		parts = append(parts, m.entry.String())
+	}
+	return strings.Join(parts, " ")
+}
+
+// compareWithEarlier checks that no recovery point has moved back since the last run,
+// which would indicate a failover or restore. It compares the receivers that MQ named,
+// not the older ones chosen after a tie or an ambiguous time. An unchanged entry whose
+// receiver name has turned into asterisks has not moved.
+func (jr *journalReader) compareWithEarlier() {
+	inv := &jr.state.Inventory
+	if jr.ReportPutBack() {
+		jr.state.PutBack = true
+		return
+	}
+	for _, kind := range []recovery.NeedKind{recovery.Restart, recovery.Media} {
+		var last observe.Sighting
+		for _, s := range jr.state.Seen {
+			if s.Kind == kind {
+				last = s
+			}
+		}
+		seen := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.ID.Name == last.Segment })
+		if last.Segment == "" {
+			continue
+		}
+		if seen < 0 {
+			jr.compareUnlisted(kind, last)
+			continue
+		}
+		jr.compareListed(kind, last, inv.Segments[seen].From)
+	}
+}
+
+// compareListed reports a recovery point that is now before the position where an earlier
+// run saw it. DISPLAY QMSTATUS is preferred if available, because after a clock change an
+// old message can appear to be the newest.
+func (jr *journalReader) compareListed(kind recovery.NeedKind, last observe.Sighting, seen recovery.Position) {
+	inv := &jr.state.Inventory
+	fromStatus := func(n recovery.Need) bool {
+		return n.Kind == kind && strings.HasSuffix(n.Source, mq.OfQueueManagerStatus)
+	}
+	hasStatus := slices.ContainsFunc(inv.Needs, fromStatus)
+	for i, need := range inv.Needs {
+		if need.Kind != kind || hasStatus && !fromStatus(need) || i < len(jr.points) && jr.points[i].name == "" && jr.sawEntry(last, need.Entry) {
+			continue
+		}
+		if max(need.From, segmentStart(inv.Segments, need.Name)) < seen {
+			jr.state.PutBack = true
+			jr.AddFinding(finding.MarkWentBack, "the %s point was in %s at %s and is now in %s (%s)", kind, last.Segment, last.At.Format(time.RFC3339), need.Name, need.Source)
+			return
+		}
+	}
+}
+
+// compareUnlisted handles an earlier recovery point whose receiver is not listed. That is
+// normal if the receiver was deleted. If it has not been attached yet, the queue manager
+// was restored to an older state or re-created. Names decide; times are used only if the
+// names are not comparable.
+func (jr *journalReader) compareUnlisted(kind recovery.NeedKind, last observe.Sighting) {
+	if len(jr.chain.receivers) == 0 {
+		return // already reported
+	}
+	newest := jr.chain.receivers[len(jr.chain.receivers)-1]
+	ahead, known := isAhead(last.Segment, newest.ID.Name)
+	switch {
+	case known && !ahead:
+		return
+	case known:
+		jr.state.PutBack = true
+		jr.AddFinding(finding.MarkWentBack, "the %s point was in %s at %s, but the newest receiver is now %s", kind, last.Segment, last.At.Format(time.RFC3339), newest.ID.Name)
+	case !jr.Observed.IsZero() && jr.Observed.Before(last.At):
+		jr.state.PutBack = true
+		jr.AddFinding(finding.MarkWentBack, "the %s point was in %s at %s, which is in the future: the clock of %s shows %s", kind, last.Segment, last.At.Format(time.RFC3339), jr.Target.Name, jr.Observed.Format(time.RFC3339))
+	}
+}
+
+// sawEntry reports whether the run that observed last saw the same kind of point at this
+// entry.
+func (jr *journalReader) sawEntry(last observe.Sighting, entry string) bool {
+	return entry != "" && slices.ContainsFunc(jr.state.Seen, func(s observe.Sighting) bool {
+		return s.Kind == last.Kind && s.At.Equal(last.At) && s.Position == entry
+	})
+}
+
+// segmentStart returns the first position of the named segment, or 0 if there is none.
+func segmentStart(segments []recovery.Segment, name string) recovery.Position {
+	if at := slices.IndexFunc(segments, func(s recovery.Segment) bool { return s.ID.Name == name }); at >= 0 {
+		return segments[at].From
+	}
+	return 0
+}

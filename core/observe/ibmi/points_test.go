@@ -1,0 +1,278 @@
+package ibmi
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/text/encoding/charmap"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+func TestUserSpaceReadTwice(t *testing.T) {
+	again := func(space string) *fakeSystem { return fullSystem().with("space again", space) }
+	runCases(t, []journalCase{
+		{name: "the same", system: again("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes},
+		{name: "moved forward: the first decides", system: again("AMQA000009LIBA      20260527160000500"), deletes: defaultDeletes, findings: "mark-moved"},
+		{name: "moved forward in the same receiver", system: again("AMQA000008LIBA      20260527140535124"), deletes: defaultDeletes, findings: "mark-moved"},
+		{name: "moved back", system: again("AMQA000008LIBA      20260527140535122"), findings: "mark-went-back"},
+		{name: "moved back to another receiver", system: again("AMQA000007LIBA      20260527130000000"), findings: "mark-went-back"},
+		{name: "turned to asterisks", system: again("**********LIBA      20260527140535123"), findings: "mark-went-back"},
+		{name: "turned to asterisks and forward", system: again("**********LIBA      20260527160000500"), findings: "mark-went-back"},
+		{name: "another receiver at the same time", system: again("AMQA000009LIBA      20260527140535123"), findings: "mark-went-back"},
+		{name: "another library at the same time", system: again("AMQA000008LIBB      20260527140535123"), findings: "mark-went-back"},
+		{name: "unreadable the second time", system: again("AMQA000008LIBA      2026052714053512"), findings: "mark-unreadable"},
+		{name: "asterisks both times", system: archivedSystem(), strategy: recovery.FastStartup, deletes: "006 delete"},
+		{name: "asterisks, and then a receiver", system: archivedSystem().with("space again", "AMQA000005LIBA      20260527090000000"), strategy: recovery.FastStartup, findings: "mark-went-back"},
+	})
+}
+
+func TestLocateRecoveryPoint(t *testing.T) {
+	space := func(text string) *fakeSystem {
+		return fullSystem().with("space", text).without("messages").without("status")
+	}
+	runCases(t, []journalCase{
+		{name: "by name and time", system: space("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes, points: "published 008"},
+		{name: "in the second of the attach: one more is kept", system: space("AMQA000008LIBA      20260527135900900"), deletes: "006 delete", findings: "mark-tie", points: "published 007"},
+		{name: "in the second of the first attach: the one before it is in the store", system: space("AMQA000006LIBA      20260527101500500"), findings: "mark-tie", points: "published 005"},
+		{name: "name older than the time", system: space("AMQA000007LIBA      20260527140535123"), deletes: "006 delete", findings: "marks-disagree", points: "published 007"},
+		{name: "time older than the name", system: space("AMQA000009LIBA      20260527140535123"), deletes: defaultDeletes, findings: "marks-disagree", points: "published 008"},
+		{name: "time older than all receivers", system: space("AMQA000009LIBA      20260520140535123"), findings: "marks-disagree"},
+		{name: "a missing receiver", system: space("AMQA000003LIBA      20260527040535123"), findings: "receiver-not-listed", timeline: "[003] [004] [005] 006 007 008 009 010"},
+		{name: "the name in another library", system: space("AMQA000008LIBB      20260527140535123"), findings: "receiver-not-listed"},
+		{name: "no library", system: space("AMQA000008          20260527140535123"), deletes: defaultDeletes},
+		{name: "by time", system: space("          LIBA      20260527140535123"), deletes: defaultDeletes, findings: "mark-by-time", points: "published 008"},
+		{name: "by time, a tie", system: space("          LIBA      20260527135900900"), deletes: "006 delete", findings: "mark-by-time mark-tie", points: "published 007"},
+		{name: "by time, older than all receivers", system: space("          LIBA      20260526140535123"), findings: "mark-by-time"},
+		{name: "in the future", system: space("AMQA000010LIBA      20260528030000001"), findings: "mark-unreadable"},
+		{name: "an hour ahead: the clock went back", system: space("AMQA000010LIBA      20260528030000000"), deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
+		{name: "asterisks, and the time points to the store", system: space("**********LIBA      20260527090000000"), findings: "", points: "published 005"},
+		{name: "asterisks, and the time points to one that is there", system: space("**********LIBA      20260527140535123"), findings: "mark-not-in-chain"},
+		{name: "asterisks, older than all receivers", system: space("**********LIBA      20260401080000000"), findings: ""},
+		{name: "asterisks, restored and held since", strategy: recovery.Conservative,
+			system: space("**********LIBA      20260527110000000").with("holds", "ID,UNTIL,SEGMENT,REASON\nr1,,AMQA000006,restored\n"), findings: "", points: "published 006, hold 006"},
+	})
+}
+
+func TestPointsFromMessages(t *testing.T) {
+	fast := recovery.FastStartup
+	all := "006 delete, 007 delete, 008 archive+delete"
+	runCases(t, []journalCase{
+		{name: "the newest pair", system: fullSystem(), strategy: fast, deletes: all},
+		{name: "RECLOG is enough", system: fullSystem().without("messages"), strategy: fast, deletes: all},
+		{name: "AMQ7460 is enough", system: fullSystem().without("status"), strategy: fast, deletes: all},
+		{name: "neither", system: fullSystem().without("status").without("messages"), strategy: fast},
+		{name: "older than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000007LIBA      20260527123500000").without("status"),
+			deletes: "006 delete", findings: "marks-disagree"},
+		{name: "newer than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000009LIBA      20260527153500000").without("status").without("history"),
+			deletes: defaultDeletes, findings: "marks-disagree"},
+		{name: "two receivers in one text", system: fullSystem().edited(t, "messages", "20260527140535123", "AMQA000007"), findings: "mark-unreadable"},
+		{name: "a message without a time of its own", system: fullSystem().edited(t, "messages", "2026-05-27-17.30.00.200000", ""), findings: "facts-unreadable"},
+		{name: "in the future", system: fullSystem().edited(t, "messages", "20260527160000500", "20260529160000500"), findings: "mark-unreadable"},
+		{name: "no pair at all", system: fullSystem().with("messages", messageHeader+
+			"LIBA,QMQMMSG,AMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA\nLIBA,QMQMMSG,AMQ7462,2026-05-27-16.30.00.200000,AMQA000008LIBA\n"), findings: "mark-unreadable"},
+	})
+}
+
+func TestQueueManagerStatus(t *testing.T) {
+	fast := recovery.FastStartup
+	all := "006 delete, 007 delete, 008 archive+delete"
+	status := func(text string) *fakeSystem { return fullSystem().without("messages").with("status", text) }
+	runCases(t, []journalCase{
+		{name: "one attribute a line", strategy: fast, deletes: all, system: status("     1 : DISPLAY QMSTATUS ALL\nAMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)                             STATUS(RUNNING)\n   RECLOG(AMQA000009)\n   MEDIALOG(AMQA000008)\n")},
+		{name: "blank RECLOG", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG( ) MEDIALOG( )")},
+		{name: "names of the other platforms", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(S0000000.LOG) MEDIALOG(S0000000.LOG)")},
+		{name: "no attributes of the log", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING)")},
+		{name: "a longer name", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000099)")},
+		{name: "starting", strategy: fast, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(STARTING) RECLOG(AMQA000009)")},
+		{name: "quiescing", strategy: fast, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(QUIESCING) RECLOG(AMQA000009)")},
+		{name: "another queue manager", strategy: fast, findings: "facts-unreadable", system: status("QMNAME(QM2) STATUS(STARTING) RECLOG(AMQA000009)")},
+		{name: "a message alone", strategy: fast, findings: "queue-manager-not-running", system: status("AMQ8146E: IBM MQ queue manager not available.\n")},
+		{name: "nothing at all", strategy: fast, findings: "facts-unreadable", system: status("")},
+		{name: "truncated", strategy: fast, findings: "facts-unreadable", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000")},
+		{name: "a version without the command", strategy: fast, system: status("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS\n")},
+		{name: "refused", strategy: fast, system: fullSystem().without("messages").failing("status", "AMQ8135")},
+		{name: "RECLOG is older than the rest", strategy: fast, deletes: "006 delete", system: fullSystem().without("history").edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
+		{name: "RECLOG is older than an earlier run saw the restart point", strategy: fast, findings: "mark-went-back", system: fullSystem().edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
+		{name: "the queue manager is not there", findings: "queue-manager-not-running", system: fullSystem().failing("status", "AMQ8146E: IBM MQ queue manager not available.")},
+		{name: "the media point is older than an earlier run saw it", findings: "mark-went-back", system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000009,x\n")},
+		{name: "it moved forward", deletes: defaultDeletes, system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000007,x\n")},
+		{name: "AMQJRNINF is older than both messages: it may be the restart point", strategy: fast, deletes: "006 delete", findings: "marks-disagree", system: fullSystem().without("history").with("space", "AMQA000007LIBA      20260527130000000\n")},
+		{name: "RECLOG names one that is not there", strategy: fast, findings: "receiver-not-listed", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000099)").without("history")},
+	})
+}
+
+func TestNotices(t *testing.T) {
+	notice := func(line string) *fakeSystem {
+		s := fullSystem()
+		return s.with("messages", s.responses["messages"]+line)
+	}
+	runCases(t, []journalCase{
+		{name: "AMQ7432 after the newest pair", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), findings: "recovery-failed"},
+		{name: "AMQ7432 at the same time", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.30.00.200000,entry not available,\n"), findings: "recovery-failed"},
+		{name: "AMQ7432 before the newest pair", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.29.00.000000,entry not available,\n"), deletes: defaultDeletes},
+		{name: "AMQ7432 of another queue", system: notice("LIBB,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), deletes: defaultDeletes},
+		{name: "AMQ7472 blocks nothing", system: notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), deletes: defaultDeletes},
+		{name: "AMQ7432 and no recovery point", system: fullSystem().with("messages", messageHeader+"LIBA,QMQMMSG,AMQ7432,2026-05-27-10.00.00.000000,x\n"), findings: "recovery-failed"},
+	})
+	damaged := notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-17.00.00.000000,object Q0 damaged,\nLIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n").read(t).Messages.Damaged
+	if len(damaged) != 1 || damaged[0] != "AMQ7472 sent 2026-05-27 18:00:00 object Q1 damaged" {
+		t.Errorf("%q", damaged)
+	}
+}
+
+// When daylight saving ends, a message with an earlier local time may have been sent
+// later.
+func TestMissingEntryInRepeatedHour(t *testing.T) {
+	s := fullSystem().with("messages", messageHeader+
+		"LIBA,QMQMMSG,AMQ7460,2026-05-27-02.50.00.000000,AMQA000009LIBA\nLIBA,QMQMMSG,AMQ7462,2026-05-27-02.50.00.000000,AMQA000008LIBA\n"+
+		"LIBA,QMQMMSG,AMQ7432,2026-05-27-02.10.00.000000,\n")
+	if state := s.read(t); !hasCode(state, finding.RecoveryFailed) {
+		t.Error(findingCodes(state))
+	}
+	s.userSpaceReads = 0
+	berlin := testTarget
+	berlin.Zone = "Europe/Berlin" // no hour repeats there in May
+	if state := s.readAs(t, berlin); hasCode(state, finding.RecoveryFailed) {
+		t.Error(findingCodes(state))
+	}
+}
+
+func TestRecoveryPointSources(t *testing.T) {
+	if sources := SourcesOfMarks(); len(sources) != 3 || !strings.HasPrefix(sources[0], "AMQJRNINF") {
+		t.Error(sources)
+	}
+}
+
+// toEBCDIC encodes text in CCSID 37.
+func toEBCDIC(text string) string {
+	encoded, err := charmap.CodePage037.NewEncoder().String(text)
+	if err != nil {
+		panic(err)
+	}
+	return encoded
+}
+
+func TestParseUserSpace(t *testing.T) {
+	tests := []struct {
+		name, body    string
+		receiver, lib string
+		deleted       bool
+		entry         string
+	}{
+		{"text", "AMQA000008QMMP1     20030527140535123", "AMQA000008", "QMMP1", false, "2003-05-27 14:05:35.123"},
+		{"line end after it", "AMQA000008LIBA      20260527140535123\r\n", "AMQA000008", "LIBA", false, "2026-05-27 14:05:35.123"},
+		{"blanks and NULs after it", "AMQA000008LIBA      20260527140535123  \x00\x00", "AMQA000008", "LIBA", false, "2026-05-27 14:05:35.123"},
+		{"library of ten characters", "AMQA000008QMSATURN.Q20260527140535123", "AMQA000008", "QMSATURN.Q", false, "2026-05-27 14:05:35.123"},
+		{"asterisks", "**********LIBA      20260401080000000", "", "LIBA", true, "2026-04-01 08:00:00"},
+		{"blank name", "          LIBA      20260401080000000", "", "LIBA", false, "2026-04-01 08:00:00"},
+		{"blank library", "AMQA000008          20260401080000000", "AMQA000008", "", false, "2026-04-01 08:00:00"},
+		{"leap day", "AMQA000008LIBA      20240229000000000", "AMQA000008", "LIBA", false, "2024-02-29 00:00:00"},
+		{"EBCDIC", toEBCDIC("AMQA000008QMSATURN.Q20260527140535123"), "AMQA000008", "QMSATURN.Q", false, "2026-05-27 14:05:35.123"},
+		{"EBCDIC, asterisks, filled up", toEBCDIC("**********QM_$#@19  20260527140535123  ") + "\x00\x00", "", "QM_$#@19", true, "2026-05-27 14:05:35.123"},
+		{"EBCDIC, every letter", toEBCDIC("AJRZISBKTL") + toEBCDIC("CDEFGHMNOP") + toEBCDIC("20260527140535123"), "AJRZISBKTL", "CDEFGHMNOP", false, "2026-05-27 14:05:35.123"},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			m, err := parseUserSpace([]byte(test.body))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if m.kind != recovery.Published || m.name != test.receiver || m.library != test.lib || m.deleted != test.deleted || m.entry.String() != test.entry {
+				t.Errorf("%+v", m)
+			}
+		})
+	}
+}
+
+func TestParseUserSpaceInvalid(t *testing.T) {
+	tests := []struct{ name, body, wantErr string }{
+		{"empty", "", "0 characters instead of 37"},
+		{"36 characters", "AMQA000008LIBA      2026052714053512", "36 characters"},
+		{"36 characters in EBCDIC", toEBCDIC("AMQA000008LIBA      2026052714053512"), "36 characters"},
+		{"38 characters", "AMQA000008LIBA      202605271405351234", "38 characters"},
+		{"a second entry after it", "AMQA000008LIBA      20260527140535123\nAMQA000004LIBA      20260527140535123\n", "75 characters"},
+		{"junk after it", "AMQA000008LIBA      20260527140535123 x", "39 characters"},
+		{"junk after it in EBCDIC", toEBCDIC("AMQA000008LIBA      20260527140535123 X"), "39 characters"},
+		{"partial asterisks", "*********8LIBA      20260527140535123", "invalid receiver name"},
+		{"nine asterisks", "********* LIBA      20260527140535123", "invalid receiver name"},
+		{"lower case", "amqa000008LIBA      20260527140535123", "invalid receiver name"},
+		{"a digit in front", "0AMQA00008LIBA      20260527140535123", "invalid receiver name"},
+		{"a blank within", "AMQA 00008LIBA      20260527140535123", "invalid receiver name"},
+		{"NULs for a name", strings.Repeat("\x00", 10) + "LIBA      20260527140535123", "invalid receiver name"},
+		{"asterisks for a library", "AMQA000008**********20260527140535123", "invalid library name"},
+		{"blank date", "AMQA000008LIBA                       ", "14 characters"},
+		{"zero date", "AMQA000008LIBA      00000000000000000", "invalid entry time"},
+		{"asterisks for a date", "AMQA000008LIBA      *****************", "invalid entry time"},
+		{"30 February", "AMQA000008LIBA      20260230140535123", "invalid entry time"},
+		{"hour 24", "AMQA000008LIBA      20260227240535123", "invalid entry time"},
+		{"other form of time", "AMQA000008LIBA      2026-05-27-14.05.", "invalid entry time"},
+		{"EBCDIC with a foreign character", toEBCDIC("AMQA00000") + "\x81" + toEBCDIC("LIBA      20260527140535123"), "invalid receiver name"},
+	}
+	for _, test := range tests {
+		if m, err := parseUserSpace([]byte(test.body)); err == nil || !strings.Contains(err.Error(), test.wantErr) {
+			t.Errorf("%s: %+v, %v", test.name, m, err)
+		}
+	}
+}
+
+func TestIsObjectName(t *testing.T) {
+	for name, want := range map[string]bool{
+		"A": true, "QMSATURN.Q": true, "$A_1": true, "#1": true, "@": true,
+		"": false, "ABCDEFGHIJK": false, "1A": false, ".A": false, "_A": false, "A B": false, "a": false, "A*": false, "\u00c4": false,
+	} {
+		if isObjectName(name) != want {
+			t.Errorf("%q: %t", name, !want)
+		}
+	}
+}
+
+func TestRecoveryPointString(t *testing.T) {
+	entry, err := mq.ParseStamp("20260527140535123")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		point recoveryPoint
+		want  string
+	}{
+		{recoveryPoint{name: "AMQA000008", entry: entry}, "AMQA000008 2026-05-27 14:05:35.123"},
+		{recoveryPoint{deleted: true, entry: entry}, "********** 2026-05-27 14:05:35.123"},
+		{recoveryPoint{name: "AMQA000008"}, "AMQA000008"},
+		{recoveryPoint{}, ""},
+	} {
+		if got := c.point.String(); got != c.want {
+			t.Errorf("%q, want %q", got, c.want)
+		}
+	}
+}
+
+// An earlier recovery point in a deleted receiver is normal. One in a receiver that is
+// not yet attached means that the log was reverted.
+func TestCompareWithEarlierRuns(t *testing.T) {
+	saw := func(at, name string) *fakeSystem {
+		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+at+",media,LIBA,"+name+",2026-05-27 14:05:35.123\n")
+	}
+	const before, later = "2026-05-27T20:00:00Z", "2026-06-27T20:00:00Z"
+	runCases(t, []journalCase{
+		{name: "in a deleted receiver", system: saw(before, "AMQA000003"), deletes: defaultDeletes},
+		{name: "in a deleted receiver, clock set back since", system: saw(later, "AMQA000003"), deletes: defaultDeletes},
+		{name: "in a listed receiver, clock set back since", system: saw(later, "AMQA000007"), deletes: defaultDeletes},
+		{name: "in the one after the attached one", system: saw(before, "AMQA000011"), findings: "mark-went-back"},
+		{name: "far ahead", system: saw(before, "AMQA050009"), findings: "mark-went-back"},
+		{name: "as far behind", system: saw(before, "AMQA050010"), deletes: defaultDeletes},
+		{name: "before the names wrapped", system: saw(before, "AMQA099990"), deletes: defaultDeletes},
+		{name: "before all six digits wrapped", system: saw(before, "AMQA999990"), deletes: defaultDeletes},
+		{name: "after a restore that raised the digit", system: saw(before, "AMQA100003"), findings: "mark-went-back"},
+		{name: "other journal letter, past", system: saw(before, "AMQC000011"), deletes: defaultDeletes},
+		{name: "other journal letter, future", system: saw(later, "AMQC000003"), findings: "mark-went-back"},
+		{name: "other journal letter, no clock", system: func() *fakeSystem {
+			s := saw(later, "AMQC000003")
+			s.at = time.Time{}
+			return s
+		}(), deletes: defaultDeletes},
+	})
+}

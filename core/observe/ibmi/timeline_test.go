@@ -1,0 +1,318 @@
+package ibmi
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+const manifestHeader = "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED\n"
+
+// manifestRow formats a manifest from a spec with the name, the attach and detach time of
+// day, and optionally VERIFIED.
+func manifestRow(spec string) string {
+	f := strings.Fields(spec)
+	day := func(clock string) string {
+		if clock == "-" {
+			return ""
+		}
+		return "2026-05-27-" + clock + ".00.000000"
+	}
+	numbers := "1,2"
+	switch f[0] { // match the receiver list
+	case "007":
+		numbers = "501,900"
+	case "008":
+		numbers = "901,1200"
+	}
+	verified := "YES"
+	if len(f) > 3 {
+		verified = f[3]
+	}
+	return "vault,QM1,LIBA,AMQA000" + f[0] + "," + day(f[1]) + "," + day(f[2]) + "," + numbers + ",1000,6f1e," + verified + "\n"
+}
+
+func withCopies(s *fakeSystem, specs ...string) *fakeSystem {
+	body := manifestHeader
+	for _, w := range specs {
+		body += manifestRow(w)
+	}
+	return s.with("store", body)
+}
+
+// withoutReceivers returns fullSystem without the given receivers, with the journal's
+// count adjusted.
+func withoutReceivers(t *testing.T, names ...string) *fakeSystem {
+	s := fullSystem()
+	for _, name := range names {
+		s = s.edited(t, "receivers", receiverRow(t, name), "")
+	}
+	return s.edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,"+string(rune('5'-len(names)))+",1")
+}
+
+// deletedMediaPoint returns a system whose only media recovery point is at 09:30, in a
+// receiver that is not on the system.
+func deletedMediaPoint() *fakeSystem {
+	return archivedSystem().without("holds").with("space", "**********LIBA      20260527093000000").without("status").
+		with("messages", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA\n")
+}
+
+func TestArchivedReceivers(t *testing.T) {
+	fast := recovery.FastStartup
+	archives := "006 archive+delete, 007 archive+delete, 008 archive+delete"
+	runCases(t, []journalCase{
+		{name: "needed and archived", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), deletes: archives, timeline: "[005] 006 007 008 009 010"},
+		{name: "attached and detached in one second", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 10.15", "005 10.15 10.15"), deletes: archives, timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "asterisks since, and the entry in the second of an attach", strategy: fast, deletes: archives, timeline: "[004] [005] 006 007 008 009 010",
+			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:00:00\n")},
+		{name: "asterisks since, and another entry than an earlier run saw", strategy: fast, timeline: "[004] [005] 006 007 008 009 010", findings: "mark-went-back",
+			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:40:00\n")},
+		{name: "needed and archived, conservative", system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), timeline: "[005] 006 007 008 009 010"},
+		{name: "needed and in no store", strategy: fast, system: withCopies(deletedMediaPoint()), timeline: "[***] 006 007 008 009 010"},
+		{name: "the store is empty", strategy: fast, system: deletedMediaPoint().with("store", ""), timeline: "[***] 006 007 008 009 010"},
+		{name: "not verified", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 NO"), timeline: "[005] 006 007 008 009 010", findings: "copy-damaged"},
+		{name: "verified as 1", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 1"), deletes: archives},
+		{name: "no detach time, so possibly incomplete", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 -"), timeline: "[***] 006 007 008 009 010"},
+		{name: "a gap before the listed receivers", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 09.50"), timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "a gap within", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 09.50", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
+		{name: "a wide gap within", strategy: fast, system: withCopies(deletedMediaPoint(), "003 08.00 09.00", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
+		{name: "a gap before the needed range", strategy: fast, system: withCopies(deletedMediaPoint(), "003 05.00 06.00", "005 08.00 10.15"), deletes: archives, timeline: "[005] 006 007 008 009 010"},
+		{name: "two that join", strategy: fast, system: withCopies(deletedMediaPoint(), "005 09.40 10.15", "004 08.00 09.40"), deletes: archives, timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "of another queue manager", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "QM2")), timeline: "[***] 006 007 008 009 010"},
+		{name: "no queue manager named", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "")), findings: "facts-unreadable"},
+		{name: "of no store", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "vault", "")), findings: "facts-unreadable"},
+		{name: "of another library", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "LIBA", "LIBZ")), timeline: "[***] 006 007 008 009 010"},
+		{name: "of a name that this journal does not give", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "ZZZ")), timeline: "[***] 006 007 008 009 010"},
+		{name: "of another name than the links give", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "AMQA000003")), timeline: "[***] 006 007 008 009 010"},
+
+		{name: "on the system and copied", strategy: fast, system: withCopies(fullSystem(), "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
+		{name: "same name, different attach time", strategy: fast, system: withCopies(fullSystem(), "008 03.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "copied before it was detached", strategy: fast, system: withCopies(fullSystem(), "008 13.59 14.30"), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "copied while it was attached", strategy: fast, system: withCopies(fullSystem(), "008 13.59 -"), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "other sequence numbers", strategy: fast, system: fullSystem().with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "901,1200", "901,1199")), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "two copies, one of another receiver", strategy: fast, system: withCopies(fullSystem(), "008 13.59 16.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
+		{name: "two copies that match equally", strategy: fast, system: withCopies(fullSystem(), "008 03.59 15.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete", findings: "copy-ambiguous"},
+
+		{name: "a break that the store fills", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 13.59 15.00"), deletes: defaultDeletes, findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills in part", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 13.59 14.30"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills from before what is needed", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 14.02 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills too late", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 14.10 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break of two", strategy: fast, system: withCopies(withoutReceivers(t, "007", "008"), "008 13.59 15.00", "007 12.20 13.59"), deletes: "006 delete", findings: "chain-break", timeline: "006 [007] [008] 009 010"},
+		{name: "same name, but does not fill the break", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 03.59 05.00"),
+			findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break that another fills", strategy: fast, system: withoutReceivers(t, "008").with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "AMQA000008", "AMQA000003")), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "no store", strategy: fast, system: withoutReceivers(t, "008").with("store", ""), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+
+		{name: "wrong time", strategy: fast, system: fullSystem().edited(t, "store", "08.00.00", "28.00.00"), findings: "facts-unreadable facts-unreadable"},
+		{name: "wrong size", strategy: fast, system: fullSystem().edited(t, "store", "102821888", "much"), findings: "facts-unreadable facts-unreadable facts-unreadable"},
+		{name: "no name", strategy: fast, system: fullSystem().edited(t, "store", "AMQA000004", "**********"), findings: "facts-unreadable"},
+		{name: "a column is missing", strategy: fast, system: fullSystem().edited(t, "store", "VERIFIED", "CHECKED"), findings: "facts-unreadable"},
+	})
+}
+
+func TestUnrelatedCopiesIgnored(t *testing.T) {
+	state := withCopies(withoutReceivers(t, "008"), "008 03.59 05.00", "006 10.15 12.20", "007 01.00 02.00").read(t)
+	for _, c := range state.Inventory.Copies {
+		if c.Segment.Name == "AMQA000007" {
+			t.Errorf("got a copy of another receiver with the same name: %+v", c)
+		}
+	}
+	lost := false
+	for _, v := range recovery.Decide([]recovery.Inventory{state.Inventory}, recovery.Promise{Strategy: recovery.Aggressive}).Managers[0].Verdicts {
+		lost = lost || v.Kind == recovery.Lost
+	}
+	if !lost {
+		t.Errorf("the break is treated as archived: %+v", state.Inventory.Copies)
+	}
+}
+
+func TestHolds(t *testing.T) {
+	held := func(rows string) *fakeSystem {
+		return fullSystem().with("holds", "ID,UNTIL,LIBRARY,SEGMENT,REASON\n"+rows)
+	}
+	runCases(t, []journalCase{
+		{name: "the whole target", system: held("7,,,,case 4711\n"), points: "published 008, restart 009, media 008, restart 009, media 008, hold 006"},
+		{name: "one receiver", system: held("7,,LIBA,AMQA000007,x\n"), deletes: "006 delete"},
+		{name: "one receiver, no library", system: held("7,,,AMQA000007,x\n"), deletes: "006 delete"},
+		{name: "one in lower case, qualified", system: held("7,,,liba/amqa000007,x\n"), deletes: "006 delete", points: "published 008, restart 009, media 008, restart 009, media 008, hold 007"},
+		{name: "one receiver of another library: a mistake holds everything", system: held("7,,LIBB,AMQA000007,x\n"), findings: "on-hold"},
+		{name: "one that is not there: a mistake holds everything", system: held("7,,LIBA,AMQA000003,x\n"), findings: "on-hold"},
+		{name: "a special value", system: held("7,,,*ALL,x\n"), findings: "on-hold"},
+		{name: "until later", system: held("7,2026-05-28T00:00:01Z,,,x\n")},
+		{name: "expires now", system: held("7,2026-05-28T00:00:00Z,,,x\n"), deletes: defaultDeletes},
+		{name: "one expired, one not", system: held("7,2026-05-27T00:00:00Z,,,x\n8,2026-05-29T00:00:00Z,LIBA,AMQA000007,x\n"), deletes: "006 delete"},
+		{name: "unreadable end", system: held("7,tomorrow,LIBA,AMQA000009,x\n"), findings: "facts-unreadable"},
+		{name: "an end without an offset", system: held("7,2026-05-27T00:00:00,LIBA,AMQA000009,x\n"), findings: "facts-unreadable"},
+		{name: "a column is missing", system: fullSystem().with("holds", "ID,LIBRARY,SEGMENT,REASON\n"), findings: "facts-unreadable"},
+		{name: "no clock: it has not expired", system: func() *fakeSystem {
+			s := held("7,2026-05-27T00:00:00Z,,,x\n")
+			s.at = minimalSystem().at
+			return s
+		}()},
+	})
+}
+
+func TestHistory(t *testing.T) {
+	history := func(rows string) *fakeSystem {
+		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows)
+	}
+	tests := []struct{ name, rows, unneeded string }{
+		{"seen once", "2026-05-27T20:00:00Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
+		{"the first counts, whatever the order", "2026-05-27T22:00:00Z,unneeded,LIBA,AMQA000006,\n2026-05-27T20:00:00Z,UNNEEDED,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
+		{"earlier receiver with the same name", "2026-05-27T08:14:59Z,unneeded,LIBA,AMQA000006,\n", ""},
+		{"just after it was attached, by the system's clock", "2026-05-27T08:15:01Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T08:15:01Z"},
+		{"of another library", "2026-05-27T20:00:00Z,unneeded,LIBB,AMQA000006,\n", ""},
+		{"of another kind", "2026-05-27T20:00:00Z,restart,LIBA,AMQA000006,\n", ""},
+	}
+	for _, test := range tests {
+		state := history(test.rows).read(t)
+		got := ""
+		if at := state.Inventory.Segments[0].Unneeded; !at.IsZero() {
+			got = at.UTC().Format("2006-01-02T15:04:05Z")
+		}
+		if got != test.unneeded || findingCodes(state) != "" {
+			t.Errorf("%s: %q, want %q; findings %s", test.name, got, test.unneeded, findingCodes(state))
+		}
+	}
+	if state := history("yesterday,unneeded,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "facts-unreadable" {
+		t.Error(findingCodes(state))
+	}
+	seen := history("2026-05-27T20:00:00Z,media,LIBA,AMQA000008,p\n2026-05-26T20:00:00Z,restart,LIBA,AMQA000007,q\n").read(t).Seen
+	if len(seen) != 2 || seen[0].Kind != recovery.Restart || seen[0].Segment != "AMQA000007" || seen[0].Position != "q" || seen[1].Kind != recovery.Media {
+		t.Errorf("%+v", seen)
+	}
+}
+
+func TestMinAge(t *testing.T) {
+	rule := recovery.Promise{Strategy: recovery.Conservative, MinAge: 4 * 3600e9}
+	verdicts := recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts
+	if verdicts[0].Kind != recovery.Delete || verdicts[1].Reason != "min-age" {
+		t.Errorf("%+v", verdicts[:2])
+	}
+	rule.MinAge++
+	if verdicts = recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts; verdicts[0].Reason != "min-age" {
+		t.Errorf("%+v", verdicts[:2])
+	}
+}
+
+// withNumberedCopies sets the store's manifests. Each spec has the name, the attach and
+// detach time on 27 May, the first and last sequence number, and optionally VERIFIED.
+func withNumberedCopies(s *fakeSystem, specs ...string) *fakeSystem {
+	body := manifestHeader
+	for _, w := range specs {
+		f := append(strings.Fields(w), "YES")
+		body += "vault,QM1,LIBA,AMQA000" + f[0] + ",2026-05-27-" + f[1] + ".00.000000,2026-05-27-" + f[2] + ".00.000000," + f[3] + "," + f[4] + ",1000,6f1e," + f[5] + "\n"
+	}
+	return s.with("store", body)
+}
+
+// After a restore to an older state, the store has copies from two incarnations. They
+// share receiver names, and one pair shares an attach time.
+func TestCopiesOfTwoIncarnations(t *testing.T) {
+	starred := func() *fakeSystem { return deletedMediaPoint().edited(t, "receivers", ",1,500,", ",301,500,") }
+	runCases(t, []journalCase{
+		{name: "listed, and the copy is of the other incarnation", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 14.40 901 1100"),
+			deletes: "006 delete, 007 delete, 008 archive+delete, 009 archive+delete"},
+		{name: "listed, with both copies", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 14.40 901 1100", "008 13.59 15.00 901 1200"),
+			deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
+		{name: "listed, and only the sequence numbers differ", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 15.00 901 1300"),
+			deletes: "006 delete, 007 delete, 008 archive+delete, 009 archive+delete"},
+		{name: "attached, but detached in the other incarnation", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "010 17.12 18.00 2001 2400"),
+			deletes: "006 delete, 007 delete, 008 archive+delete, 009 archive+delete"},
+		{name: "absent, with both copies", strategy: recovery.FastStartup,
+			system:  withNumberedCopies(starred(), "004 08.00 09.00 101 200", "005 09.00 10.15 201 300", "005 09.00 11.00 201 300"),
+			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete", timeline: "[005] 006 007 008 009 010"},
+		{name: "absent, and the copy is of the other incarnation", strategy: recovery.FastStartup,
+			system: withNumberedCopies(starred(), "004 08.00 09.00 101 200", "005 09.00 11.00 201 300"), timeline: "[005] 006 007 008 009 010"},
+		{name: "absent, and the numbers are those of the other incarnation", strategy: recovery.FastStartup,
+			system: withNumberedCopies(starred(), "004 08.00 09.00 101 200", "005 09.00 10.15 201 290"), timeline: "[005] 006 007 008 009 010"},
+		{name: "absent, and two copies match equally", strategy: recovery.FastStartup,
+			system: withNumberedCopies(starred(), "005 09.00 10.15 201 300", "005 08.40 10.15 191 300"), timeline: "[***] 006 007 008 009 010"},
+		{name: "absent, queue manager re-created", strategy: recovery.FastStartup,
+			system:  withNumberedCopies(starred(), "004 01.00 02.00 301 400", "005 02.00 03.00 401 500", "005 09.00 10.15 201 300"),
+			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete", timeline: "[005] 006 007 008 009 010"},
+		{name: "in a break, with both copies", strategy: recovery.FastStartup, system: withNumberedCopies(withoutReceivers(t, "008"), "008 13.59 14.40 901 1200", "008 13.59 15.00 901 1200"),
+			deletes: defaultDeletes, findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "in a break, and the copy is of the other incarnation", strategy: recovery.FastStartup, system: withNumberedCopies(withoutReceivers(t, "008"), "008 13.59 14.40 901 1200"),
+			findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break over which the clock went back", strategy: recovery.FastStartup, findings: "chain-break clock-went-back", deletes: "006 delete", timeline: "006 [007] [008] 009 010",
+			system: withNumberedCopies(withoutReceivers(t, "007", "008"), "007 12.20 23.50 501 900", "008 23.50 15.00 901 1200")},
+		{name: "two in a break, one lost", strategy: recovery.FastStartup, findings: "chain-break", timeline: "006 [007] [008] 009 010",
+			system: withNumberedCopies(withoutReceivers(t, "007", "008"), "007 12.20 13.59 501 900")},
+		{name: "a damaged copy names the lost receiver", strategy: recovery.FastStartup,
+			system: withNumberedCopies(starred(), "005 09.00 10.15 201 300 NO"), findings: "copy-damaged", timeline: "[005] 006 007 008 009 010"},
+		{name: "one copy damaged, one intact", strategy: recovery.FastStartup,
+			system: withNumberedCopies(starred(), "005 09.00 10.15 201 300 NO", "005 09.00 10.15 201 300"), findings: "copy-damaged", timeline: "[005] 006 007 008 009 010",
+			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete"},
+	})
+}
+
+func TestLostReceiverNamedByDamagedCopy(t *testing.T) {
+	s := withNumberedCopies(deletedMediaPoint().edited(t, "receivers", ",1,500,", ",301,500,"), "005 09.00 10.15 201 300 NO")
+	decision := recovery.Decide([]recovery.Inventory{s.read(t).Inventory}, recovery.Promise{Strategy: recovery.FastStartup})
+	text := ""
+	for _, f := range decision.Findings {
+		if f.Code == finding.ReceiverLost {
+			text = f.Text
+		}
+	}
+	if !strings.Contains(text, "LIBA/AMQA000005 is needed") {
+		t.Errorf("got %q, want a finding that AMQA000005 is lost", text)
+	}
+}
+
+// Copies are placed before the oldest listed receiver regardless of clock changes.
+func TestOlderSlots(t *testing.T) {
+	tests := []struct {
+		name   string
+		oldest string   // attach, detach or -, first number
+		copies []string // name, attach, detach, first and last number
+		want   string
+	}{
+		{"in order", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20", "3 02.30 03.00 21 30"}, "1 2 3"},
+		{"a gap", "03.00 - 31", []string{"1 01.00 02.00 1 10", "3 02.30 03.00 21 30"}, "1 *** 3"},
+		{"a gap to the oldest", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20"}, "1 2 ***"},
+		{"summer time ends", "02.10 - 31", []string{"1 01.00 02.30 1 10", "2 02.30 02.50 11 20", "3 02.50 02.10 21 30"}, "1 2 3"},
+		{"summer time ends, and a gap", "02.10 - 31", []string{"1 01.00 02.00 1 10", "3 02.50 02.10 21 30"}, "1 *** 3"},
+		{"several in a second", "03.00 - 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30"}, "1 2 3"},
+		{"several in a second, the oldest one among them", "03.00 03.00 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30", "5 03.00 03.00 41 50"}, "1 2 3"},
+		{"numbers are not known", "03.00 - 0", []string{"1 01.00 03.00 0 0", "2 03.00 03.00 0 0", "3 03.00 03.00 0 0"}, "1 2 3"},
+		{"names wrap", "03.00 - 31", []string{"1 01.00 03.00 1 10", "9 03.00 03.00 11 20", "0 03.00 03.00 21 30"}, "1 9 0"},
+		{"numbers begin again", "03.00 - 1", []string{"2 01.00 02.00 1 10", "3 02.00 03.00 11 20"}, "2 3"},
+		{"time matches, name does not", "03.00 - 1", []string{"2 02.00 03.00 11 20"}, ""},
+		{"numbers begin again within", "03.00 - 11", []string{"1 01.00 02.00 90 99", "2 02.00 03.00 1 10"}, "1 2"},
+		{"numbers of another day", "03.00 - 11", []string{"1 01.00 02.00 1 10", "2 02.00 03.00 50 60"}, ""},
+		{"newer than the oldest", "03.00 04.00 31", []string{"5 04.00 05.00 41 50"}, ""},
+		{"none", "03.00 - 31", nil, ""},
+	}
+	stamp := func(clock string) string {
+		if clock == "-" {
+			return ""
+		}
+		return "2026-10-25-" + clock + ".00.000000"
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			f := strings.Fields(test.oldest)
+			oldest := Receiver{ID: recovery.SegmentID{Library: "LIB", Name: "AMQA000004"}, Attach: mq.StampOrZero(stamp(f[0])), Detach: mq.StampOrZero(stamp(f[1])), First: observe.KeyOf(recovery.Copy{From: f[2]}).First}
+			var copies []recovery.Copy
+			for _, text := range test.copies {
+				f := strings.Fields(text)
+				copies = append(copies, recovery.Copy{Segment: recovery.SegmentID{Library: "LIB", Name: "AMQA00000" + f[0]}, Opened: stamp(f[1]), Closed: stamp(f[2]), From: f[3], To: f[4], Verified: true})
+			}
+			jr := &journalReader{Gathering: observe.Gathering{Copies: copies, Inventory: new(recovery.Inventory)}, chain: receiverChain{receivers: []Receiver{oldest}}, listed: map[recovery.SegmentID]Receiver{oldest.ID: oldest}}
+			jr.indexArchive()
+			var got []string
+			for _, p := range jr.olderSlots([]slot{{lifetime: lifetime{start: oldest.Attach, end: oldest.Detach}, present: true}}) {
+				got = append(got, strings.TrimPrefix(strings.ReplaceAll(p.segment.ID.Name, deletedName, "***"), "AMQA00000"))
+			}
+			if text := strings.Join(got, " "); text != test.want {
+				t.Errorf("%q, want %q", text, test.want)
+			}
+		})
+	}
+}
