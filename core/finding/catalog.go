@@ -37,7 +37,7 @@ const (
 	MarkWentBack/*rename:MarkWentBack:RecoveryPointWentBack*/ Code            = "mark-went-back"
 	ClockWentBack                                                             Code = "clock-went-back"
 	ListIncomplete                                                            Code = "list-incomplete"
-	ChainOrderUnknown                                                         Code = "chain-order-unknown"
+	ChainOrderUnknown/*rename:ChainOrderUnknown:SegmentOrderUnknown*/ Code    = "chain-order-unknown"
 	ChainBreak                                                                Code = "chain-break"
 	ChainLong                                                                 Code = "chain-long"
 	NameClash                                                                 Code = "name-clash"

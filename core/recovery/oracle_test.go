@@ -182,7 +182,7 @@ func (o oracle) plan() []VerdictKind {
 	if !o.valid() || o.Remover != ByHousekeeper || o.Weakest != NoStrategy && o.Strategy > o.Weakest {
 		return plan
 	}
-	going, present, stopped := 0, 0, false
+	eligible, present, stopped := 0, 0, false
 	for i := range plan {
 		if !o.present(i) {
 			continue
@@ -190,16 +190,16 @@ func (o oracle) plan() []VerdictKind {
 		present++
 		if kind := o.verdict(i); kind != Keep && !(o.Ordered && stopped) {
 			plan[i] = kind
-			going++
+			eligible++
 		} else {
 			stopped = true
 		}
 	}
-	limit := going
+	limit := eligible
 	if o.MaxDeletes > 0 {
 		limit = min(limit, o.MaxDeletes)
 	}
-	if o.MaxPercent > 0 && going*100 > o.MaxPercent*present {
+	if o.MaxPercent > 0 && eligible*100 > o.MaxPercent*present {
 		limit = 0
 	}
 	for i := range plan {

@@ -232,7 +232,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule Promise, need int64, plan Sp
 	for i, s := range inv.Segments {
 		indexOf[s.ID] = i
 	}
-	gone := make(map[SegmentID]bool)
+	freed := make(map[SegmentID]bool)
 	var total int64
 	for n, step := range plan.Steps {
 		if n > 0 && step.Cost <= plan.Steps[n-1].Cost {
@@ -243,10 +243,10 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule Promise, need int64, plan Sp
 		save, enough := 0, 0
 		for k, id := range step.Segments {
 			i := indexOf[id]
-			if gone[id] || !verdicts[i].Kind.Goes() || k > 0 && i <= indexOf[step.Segments[k-1]] {
+			if freed[id] || !verdicts[i].Kind.Goes() || k > 0 && i <= indexOf[step.Segments[k-1]] {
 				t.Fatalf("step %s: %s", step.Cost, id)
 			}
-			gone[id] = true
+			freed[id] = true
 			if total < need && total+inv.Segments[i].Bytes >= need {
 				enough = k + 1
 			}
@@ -259,7 +259,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule Promise, need int64, plan Sp
 			t.Fatalf("step %s: %+v, want %d of %d, %d saved, %d enough", step.Cost, step, total-before, total, save, enough)
 		}
 		for i, v := range verdicts { // the steps so far equal the deletions under this step's rule
-			if v.Kind.Goes() != gone[inv.Segments[i].ID] {
+			if v.Kind.Goes() != freed[inv.Segments[i].ID] {
 				t.Fatalf("step %s: %s deleted: %t", step.Cost, inv.Segments[i].ID, v.Kind.Goes())
 			}
 		}
@@ -267,12 +267,12 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule Promise, need int64, plan Sp
 	if plan.Met != (total >= need) {
 		t.Fatalf("met %t with %d of %d", plan.Met, total, need)
 	}
-	checkRetained(t, inv, rule, plan, gone)
+	checkRetained(t, inv, rule, plan, freed)
 }
 
 // checkRetained verifies that no step frees a segment that the weakest rule keeps, and
 // that all other segments are listed as retained.
-func checkRetained(t *rapid.T, inv Inventory, rule Promise, plan SpacePlan, gone map[SegmentID]bool) {
+func checkRetained(t *rapid.T, inv Inventory, rule Promise, plan SpacePlan, freed map[SegmentID]bool) {
 	weakest := Promise{Strategy: inv.Weakest, Unsaved: max(rule.Unsaved, SaveUnsaved), TrustErrorLog: rule.TrustErrorLog}
 	if inv.Weakest == NoStrategy {
 		weakest.Strategy = Aggressive
@@ -281,10 +281,10 @@ func checkRetained(t *rapid.T, inv Inventory, rule Promise, plan SpacePlan, gone
 	stays, bytes := 0, int64(0)
 	for i, v := range Decide([]Inventory{inv}, weakest).Managers[0].Verdicts {
 		s := inv.Segments[i]
-		if gone[s.ID] && !v.Kind.Goes() && valid {
+		if freed[s.ID] && !v.Kind.Goes() && valid {
 			t.Fatalf("%s is freed, but %s keeps it: %s", s.ID, weakest.Strategy, v.Why)
 		}
-		if s.State != Absent && !gone[s.ID] {
+		if s.State != Absent && !freed[s.ID] {
 			stays++
 			bytes += s.Bytes
 		}
