@@ -245,7 +245,7 @@ func TestExtentsForDataBackupAreArchived(t *testing.T) {
 			s.must(os.RemoveAll(s.storeDir))
 			s.must(os.MkdirAll(filepath.Join(s.storeDir, "QM1.qm"), 0o700)) // lost, not just unmounted
 			lost := s.run(connect.Plan, "fast-startup").Targets[0]
-			if !slices.ContainsFunc(lost.Findings, func(f finding.Finding) bool { return f.Code == finding.ReceiverLost }) {
+			if !slices.ContainsFunc(lost.Findings, func(f finding.Finding) bool { return f.Code == finding.ExtentMissing }) {
 				t.Errorf("no finding about the lost extents: %v", lost.Findings)
 			}
 		})

@@ -50,10 +50,10 @@ func clClass(command cl.Command, text string) (Class, error) {
 // clDisplay accepts read-only commands if they print their output. OUTPUT(*OUTFILE)
 // writes a file, and a panel needs a terminal.
 func clDisplay(command cl.Command) (Class, error) {
-	output, given := command.Get("OUTPUT")
+	output, hasOutput := command.Get("OUTPUT")
 	switch {
 	case slices.Contains(clDisplays, command.Name):
-		if given && !output.Is("*") && !output.Is("*PRINT") {
+		if hasOutput && !output.Is("*") && !output.Is("*PRINT") {
 			return Unknown, fmt.Errorf("%s with OUTPUT(%s): only * and *PRINT are read-only", command.Name, output)
 		}
 	case slices.Contains(clPanels, command.Name):

@@ -55,7 +55,7 @@ func TestExampleVariations(t *testing.T) {
 	_, second, _ := strings.Cut(original, "amqhlctl.lfh")
 	for name, test := range map[string]struct{ text, verdicts, code string }{
 		"the media point moves":             {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
-		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 hold, 997 keep, 998 lost, 999-008 keep", "receiver-lost"},
+		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 hold, 997 keep, 998 lost, 999-008 keep", "extent-missing"},
 		"archive log management":            {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
 		"conflicting log types":             {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
 		"qm.ini missing":                    {removeBetween(original, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 hold, 997-008 keep", "log-kind-unknown"},

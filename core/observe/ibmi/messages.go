@@ -107,7 +107,7 @@ func lastMessage(found []message, id string) *message {
 
 // parsePoints returns the recovery points of the messages, skipping nil and duplicates.
 func parsePoints(library string, list ...*message) ([]recoveryPoint, error) {
-	var marks []recoveryPoint
+	var points []recoveryPoint
 	seen := make(map[*message]bool)
 	for _, m := range list {
 		if m == nil || seen[m] {
@@ -118,9 +118,9 @@ func parsePoints(library string, list ...*message) ([]recoveryPoint, error) {
 		if err != nil {
 			return nil, err
 		}
-		marks = append(marks, parsed)
+		points = append(points, parsed)
 	}
-	return marks, nil
+	return points, nil
 }
 
 // point parses an AMQ7460 or AMQ7462, in the old form (a time) or the new one (a receiver

@@ -160,12 +160,12 @@ func TestNewestPair(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			marks, err := newestPair(found, "LIBA")
+			points, err := newestPair(found, "LIBA")
 			if (err != nil) != test.wantErr {
 				t.Fatal(err)
 			}
 			var got []string
-			for _, m := range marks {
+			for _, m := range points {
 				got = append(got, m.kind.String()+" "+m.name[9:])
 			}
 			if strings.Join(got, ", ") != test.want {

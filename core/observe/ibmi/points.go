@@ -81,11 +81,11 @@ func (jr *journalReader) readMessages() {
 		jr.AddFinding(finding.FactsUnreadable, "QSYS2.MESSAGE_QUEUE_INFO of %s/QMQMMSG: %v", library, err)
 		return
 	}
-	marks, err := newestPair(found, library)
+	points, err := newestPair(found, library)
 	if err != nil {
 		jr.AddFinding(finding.MarkUnreadable, "%s/QMQMMSG: %v", library, err)
 	}
-	for _, m := range marks {
+	for _, m := range points {
 		if jr.checkNotFuture(m) {
 			jr.points = append(jr.points, m)
 		}

@@ -213,7 +213,7 @@ func withNumberedCopies(s *fakeSystem, specs ...string) *fakeSystem {
 // After a restore to an older state, the store has copies from two incarnations. They
 // share receiver names, and one pair shares an attach time.
 func TestCopiesOfTwoIncarnations(t *testing.T) {
-	starred := func() *fakeSystem { return deletedMediaPoint().edited(t, "receivers", ",1,500,", ",301,500,") }
+	mediaDeleted := func() *fakeSystem { return deletedMediaPoint().edited(t, "receivers", ",1,500,", ",301,500,") }
 	runCases(t, []journalCase{
 		{name: "listed, and the copy is of the other incarnation", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "008 13.59 14.40 901 1100"),
 			deletes: "006 delete, 007 delete, 008 archive+delete, 009 archive+delete"},
@@ -224,16 +224,16 @@ func TestCopiesOfTwoIncarnations(t *testing.T) {
 		{name: "attached, but detached in the other incarnation", strategy: recovery.Aggressive, system: withNumberedCopies(fullSystem(), "010 17.12 18.00 2001 2400"),
 			deletes: "006 delete, 007 delete, 008 archive+delete, 009 archive+delete"},
 		{name: "absent, with both copies", strategy: recovery.FastStartup,
-			system:  withNumberedCopies(starred(), "004 08.00 09.00 101 200", "005 09.00 10.15 201 300", "005 09.00 11.00 201 300"),
+			system:  withNumberedCopies(mediaDeleted(), "004 08.00 09.00 101 200", "005 09.00 10.15 201 300", "005 09.00 11.00 201 300"),
 			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete", timeline: "[005] 006 007 008 009 010"},
 		{name: "absent, and the copy is of the other incarnation", strategy: recovery.FastStartup,
-			system: withNumberedCopies(starred(), "004 08.00 09.00 101 200", "005 09.00 11.00 201 300"), timeline: "[005] 006 007 008 009 010"},
+			system: withNumberedCopies(mediaDeleted(), "004 08.00 09.00 101 200", "005 09.00 11.00 201 300"), timeline: "[005] 006 007 008 009 010"},
 		{name: "absent, and the numbers are those of the other incarnation", strategy: recovery.FastStartup,
-			system: withNumberedCopies(starred(), "004 08.00 09.00 101 200", "005 09.00 10.15 201 290"), timeline: "[005] 006 007 008 009 010"},
+			system: withNumberedCopies(mediaDeleted(), "004 08.00 09.00 101 200", "005 09.00 10.15 201 290"), timeline: "[005] 006 007 008 009 010"},
 		{name: "absent, and two copies match equally", strategy: recovery.FastStartup,
-			system: withNumberedCopies(starred(), "005 09.00 10.15 201 300", "005 08.40 10.15 191 300"), timeline: "[***] 006 007 008 009 010"},
+			system: withNumberedCopies(mediaDeleted(), "005 09.00 10.15 201 300", "005 08.40 10.15 191 300"), timeline: "[***] 006 007 008 009 010"},
 		{name: "absent, queue manager re-created", strategy: recovery.FastStartup,
-			system:  withNumberedCopies(starred(), "004 01.00 02.00 301 400", "005 02.00 03.00 401 500", "005 09.00 10.15 201 300"),
+			system:  withNumberedCopies(mediaDeleted(), "004 01.00 02.00 301 400", "005 02.00 03.00 401 500", "005 09.00 10.15 201 300"),
 			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete", timeline: "[005] 006 007 008 009 010"},
 		{name: "in a break, with both copies", strategy: recovery.FastStartup, system: withNumberedCopies(withoutReceivers(t, "008"), "008 13.59 14.40 901 1200", "008 13.59 15.00 901 1200"),
 			deletes: defaultDeletes, findings: "chain-break", timeline: "006 007 [008] 009 010"},
@@ -244,9 +244,9 @@ func TestCopiesOfTwoIncarnations(t *testing.T) {
 		{name: "two in a break, one lost", strategy: recovery.FastStartup, findings: "chain-break", timeline: "006 [007] [008] 009 010",
 			system: withNumberedCopies(withoutReceivers(t, "007", "008"), "007 12.20 13.59 501 900")},
 		{name: "a damaged copy names the lost receiver", strategy: recovery.FastStartup,
-			system: withNumberedCopies(starred(), "005 09.00 10.15 201 300 NO"), findings: "copy-damaged", timeline: "[005] 006 007 008 009 010"},
+			system: withNumberedCopies(mediaDeleted(), "005 09.00 10.15 201 300 NO"), findings: "copy-damaged", timeline: "[005] 006 007 008 009 010"},
 		{name: "one copy damaged, one intact", strategy: recovery.FastStartup,
-			system: withNumberedCopies(starred(), "005 09.00 10.15 201 300 NO", "005 09.00 10.15 201 300"), findings: "copy-damaged", timeline: "[005] 006 007 008 009 010",
+			system: withNumberedCopies(mediaDeleted(), "005 09.00 10.15 201 300 NO", "005 09.00 10.15 201 300"), findings: "copy-damaged", timeline: "[005] 006 007 008 009 010",
 			deletes: "006 archive+delete, 007 archive+delete, 008 archive+delete"},
 	})
 }

@@ -174,11 +174,11 @@ func TestEarlierReading(t *testing.T) {
 	rising := lifetimesFrom("00:10:00", "01:10:00", "02:10:00", "03:10:00")
 	shown := lifetimesFrom("00:30:00", "01:30:00", "02:50:00", "02:10:00", "05:00:00")
 	tests := []struct {
-		name  string
-		clock wallClock
-		lives []lifetime
-		entry string
-		want  bool
+		name      string
+		clock     wallClock
+		lifetimes []lifetime
+		entry     string
+		want      bool
 	}{
 		{"small hours", wallClock{}, rising, "02:30:00", true},
 		{"03:59", wallClock{}, rising, "03:59:59", true},
@@ -189,7 +189,7 @@ func TestEarlierReading(t *testing.T) {
 		{"shown by the chain", wallClock{}, shown, "02:30:00", false},
 	}
 	for _, test := range tests {
-		got, ok := test.clock.earlierReading(test.lives, localTime(test.entry))
+		got, ok := test.clock.earlierReading(test.lifetimes, localTime(test.entry))
 		want := localTime(test.entry)
 		if test.want {
 			want = mq.Stamp{Time: want.Add(-2 * time.Hour)}

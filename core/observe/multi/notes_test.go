@@ -54,7 +54,7 @@ func TestNotes(t *testing.T) {
 		for _, how := range []string{"Manual", "Automatic", "Archive"} {
 			facts := noted(rows).edit(t, qmini, "   LogBufferPages", "   LogManagement="+how+"\n   LogBufferPages").read(t)
 			found := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative).Findings
-			if len(found) != 1 || found[0].Code != finding.ReceiverLost || found[0].Text != "QM1: "+want || letGo(facts) != "" {
+			if len(found) != 1 || found[0].Code != finding.ExtentMissing || found[0].Text != "QM1: "+want || letGo(facts) != "" {
 				t.Errorf("%s: %+v, %s goes", how, found, letGo(facts))
 			}
 		}
