@@ -10,38 +10,38 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// answers gives the same answers however often it is asked.
-type answers map[string][]byte
+// staticQuerier returns a fixed response to each query.
+type staticQuerier map[string][]byte
 
-func (a answers) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+func (a staticQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
 	body, ok := a[q.String()]
 	if !ok && !q.Language.OfHost() {
 		return mq.Answer{}, &mq.NotAnswered{Question: q}
 	}
-	return mq.Answer{Body: body, At: worldNow}, nil
+	return mq.Answer{Body: body, At: modelNow}, nil
 }
 
-// BenchmarkExtents reads and decides over a log of many extents, half of which
-// are in a store, and of which an earlier run saw all.
+// BenchmarkExtents observes and plans a large log. Half of its extents have copies, and
+// all appear in the history.
 func BenchmarkExtents(b *testing.B) {
 	const n = 100_000
-	s := linear(files(0, n), mq.ExtentName(n), mq.ExtentName(n-5), mq.ExtentName(n-10))
-	asker := answers{}
+	s := linearLog(extentLines(0, n), mq.ExtentName(n), mq.ExtentName(n-5), mq.ExtentName(n-10))
+	querier := staticQuerier{}
 	for _, block := range s.blocks {
-		asker[block[0]] = []byte(block[1])
+		querier[block[0]] = []byte(block[1])
 	}
 	rows := []byte(manifestColumns)
 	for i := range n / 2 {
 		rows = append(rows, manifestOf(i)...)
 	}
-	asker[manifests] = rows
+	querier[manifests] = rows
 	history := []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n")
 	for i := range n {
 		history = fmt.Appendf(history, "2026-05-27T02:00:00Z,unneeded,,%s,\n", mq.ExtentName(i))
 	}
-	asker[seen] = history
+	querier[historyQuery] = history
 	for b.Loop() {
-		facts, err := multi.ReadExtents(b.Context(), asker, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+		facts, err := multi.ReadExtents(b.Context(), querier, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 		if err != nil {
 			b.Fatal(err)
 		}

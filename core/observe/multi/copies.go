@@ -14,27 +14,26 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// extentCopies are the copies of extents: they have no library, and R extents
-// are never archived (case 13).
-var extentCopies = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool {
+// extentCopyRules validates the names of stored copies. Extents have no library, and R
+// extents are never archived.
+var extentCopyRules = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool {
 	kind, _, err := mq.ParseExtent(id.Name)
 	return id.Library == "" && err == nil && kind == mq.LogExtent && id.Name == strings.ToUpper(id.Name)
 }, Noun: "a log extent"}
 
-// keptExtent is a verified copy of an extent of this log.
-type keptExtent struct {
-	at int
+// storedExtent is a verified copy of an extent of this log.
+type storedExtent struct {
+	offset int
 	recovery.Copy
 }
 
-// keepCopies finds the copies that count: those that were read back, of this very
-// log. Where nothing tells of which log one is, it counts by its name, and a
-// person should know.
+// selectCopies selects the verified copies of this log. A copy whose log cannot be
+// identified is accepted by name and reported as not checked.
 //
-// Only what is complete was ever copied: one from ahead of the current extent
-// stands for none.
-func (g *extentGatherer) keepCopies() {
-	doubtful := 0
+// Only completed extents are copied, so copies at or after the current extent are
+// ignored.
+func (g *gatherer) selectCopies() {
+	unidentified := 0
 	g.facts.Damaged = make(map[string]string)
 	for _, c := range g.Copies {
 		id := parseIdentity(c.Incarnation)
@@ -45,76 +44,77 @@ func (g *extentGatherer) keepCopies() {
 			}
 			continue
 		}
-		_, number, _ := mq.ParseExtent(c.Segment.Name) // extentCopies has read it
-		at := g.distance(number)
+		_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
+		offset := g.offsetOf(number)
 		if c.From != "" && c.From != strconv.Itoa(number) {
-			g.AddFinding(finding.FactsUnreadable, "the manifest of %s in store %s is of the extent with number %s", c.Segment, c.Store, c.From)
+			g.AddFinding(finding.FactsUnreadable, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From)
 			continue
 		}
 		if !same {
-			if once, _ := g.identity.sameManager(id); once {
-				g.former = append(g.former, at)
+			if sameQueueManager, _ := g.identity.sameManager(id); sameQueueManager {
+				g.preResetCopies = append(g.preResetCopies, offset)
 			} else {
-				g.others = append(g.others, at)
+				g.otherLogCopies = append(g.otherLogCopies, offset)
 			}
 			continue
 		}
-		if g.certain && at >= 0 {
+		if g.isCurrentKnown && offset >= 0 {
 			continue
 		}
 		if !known {
-			doubtful++
+			unidentified++
 		}
-		g.kept = append(g.kept, keptExtent{at, c})
+		g.stored = append(g.stored, storedExtent{offset, c})
 	}
-	slices.SortStableFunc(g.kept, func(a, b keptExtent) int { return cmp.Compare(a.at, b.at) })
-	if doubtful > 0 {
-		g.doubt("whether %s in the stores %s of this log (INCARNATION)", humanize.Count(doubtful, "copy"), map[bool]string{true: "is", false: "are"}[doubtful == 1])
+	slices.SortStableFunc(g.stored, func(a, b storedExtent) int { return cmp.Compare(a.offset, b.offset) })
+	if unidentified > 0 {
+		g.notChecked("whether %s in the stores came from this log (INCARNATION)", humanize.Count(unidentified, "copy"))
 	}
 }
 
-// noteOthers says that copies which a person would expect to be of use are of
-// another log of the name: the queue manager was made anew, and its extents are
-// numbered from the beginning again.
-func (g *extentGatherer) noteOthers(low, top int) {
-	useful := func(all []int) (count int) {
-		for _, at := range all {
-			number := mq.ExtentNumber(g.zero + at)
-			if at >= low && at <= top && !g.isListed(number) && !g.isKept(at) {
+// reportUnusableCopies reports missing required extents whose only copies predate a log
+// reset or belong to another log of the same name. An operator who sees them in the store
+// would expect them to be usable.
+func (g *gatherer) reportUnusableCopies(oldest, newest int) {
+	countMissing := func(offsets []int) (count int) {
+		for _, offset := range offsets {
+			number := mq.ExtentNumber(g.origin + offset)
+			if offset >= oldest && offset <= newest && !g.isListed(number) && !g.hasCopy(offset) {
 				count++
 			}
 		}
 		return count
 	}
-	if count := useful(g.former); count > 0 {
-		g.AddFinding(finding.CopiesOfAnother, "of extents that a recovery reads and that are not on the system the stores have %s from before the log was put back to an older state, which are of no use here (this one: %s)",
+	if count := countMissing(g.preResetCopies); count > 0 {
+		g.AddFinding(finding.CopiesOfAnother, "extents needed for recovery are not on the system, and the stores have only %s from "+
+			"before the log was reverted to an older state, which cannot be used (this log: %s)",
 			humanize.Count(count, "copy"), g.identity)
 	}
-	if count := useful(g.others); count > 0 {
-		g.AddFinding(finding.CopiesOfAnother, "of extents that a recovery reads and that are not on the system the stores have %s of another log of this name, which are of no use here: the queue manager was made anew, or begins another log (this one: %s)",
+	if count := countMissing(g.otherLogCopies); count > 0 {
+		g.AddFinding(finding.CopiesOfAnother, "extents needed for recovery are not on the system, and the stores have "+
+			"only %s of another log with this name, which cannot be used: the queue "+
+			"manager was re-created or started a new log (this log: %s)",
 			humanize.Count(count, "copy"), g.identity)
 	}
 }
 
-// isKept tells whether a store has a copy of this log of an extent.
-func (g *extentGatherer) isKept(at int) bool {
-	_, found := slices.BinarySearchFunc(g.kept, at, func(k keptExtent, at int) int { return cmp.Compare(k.at, at) })
+func (g *gatherer) hasCopy(offset int) bool {
+	_, found := slices.BinarySearchFunc(g.stored, offset, func(k storedExtent, at int) int { return cmp.Compare(k.offset, at) })
 	return found
 }
 
-// copiesOfLine gives the copies that stand for something: for an extent on the
-// system, or for one that a recovery reads.
-func (g *extentGatherer) copiesOfLine(low int) []recovery.Copy {
+// relevantCopies returns the copies of extents that are on disk or needed for recovery.
+func (g *gatherer) relevantCopies(oldest int) []recovery.Copy {
 	var copies []recovery.Copy
 	size := int64(0)
-	if at, ok := g.numbered[g.zero]; ok {
-		size = g.listed[at].Bytes
+	if i, ok := g.indexByNumber[g.origin]; ok {
+		size = g.listed[i].Bytes
 	}
-	for _, k := range g.kept {
-		at, listed := g.numbered[mq.ExtentNumber(g.zero+k.at)]
+	for _, k := range g.stored {
+		i, listed := g.indexByNumber[mq.ExtentNumber(g.origin+k.offset)]
 		switch {
-		case !listed && k.at < low:
-		case listed && g.listed[at].Bytes == size && !g.listed[at].copiedBy(k.Copy):
+		case !listed && k.offset < oldest:
+		case listed && g.listed[i].Bytes == size && !g.listed[i].matchesCopy(k.Copy):
 		default:
 			copies = append(copies, k.Copy)
 		}
@@ -122,10 +122,10 @@ func (g *extentGatherer) copiesOfLine(low int) []recovery.Copy {
 	return copies
 }
 
-// copiedBy tells whether a copy may be one of this very file: of its size, and of
-// its time of change where the manifest has it, by UTC, to the second. Numbers
-// come again when a queue manager is put back to an older state.
-func (e Extent) copiedBy(c recovery.Copy) bool {
+// matchesCopy reports whether c can be a copy of this file. It compares the size and the
+// modification time (UTC, whole seconds) where known, because extent numbers are reused
+// after a log is reverted to an older state.
+func (e Extent) matchesCopy(c recovery.Copy) bool {
 	closed := mq.StampOrZero(c.Closed)
 	sameTime := closed.IsZero() || e.Modified.IsZero() || closed.Second().Equal(mq.LocalStamp(e.Modified.UTC()).Second().Time)
 	return sameTime && (c.Bytes == 0 || c.Bytes == e.Bytes)

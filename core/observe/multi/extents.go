@@ -3,6 +3,8 @@ package multi
 import (
 	"context"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -12,74 +14,75 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// ExtentFacts are what is known of the log of one queue manager on
-// Multiplatforms: the inventory that core/recovery decides from, and what a
-// person should know beside it.
+// ExtentFacts describes the log of one Multiplatforms queue manager: the inventory that
+// core/recovery decides on, and details for reports.
 type ExtentFacts struct {
-	Inventory recovery.Inventory
-	Log       Log
-	Extents   []Extent           // S files, oldest first, those beyond the current one last
-	Reuse     []Extent           // R files, by name
-	Foreign   []Extent           // other files in the directory that no queue manager makes, by name
-	Seen      []observe.Sighting // recovery points that earlier runs saw, oldest first
-	PutBack   bool               // the log was put back to an older state, and no run that applies has stopped for it yet
+	Inventory                               recovery.Inventory
+	Log                                     Log
+	Extents                                 []Extent           // S files, oldest first, including preformatted ones
+	Reuse                                   []Extent           // R files, sorted by name
+	Foreign                                 []Extent           // files that do not belong to the queue manager, sorted by name
+	Seen                                    []observe.Sighting // recovery points observed by earlier runs, oldest first
+	PutBack/*rename:PutBack:Reverted*/ bool // the log was reverted to an older state, and no applying run has stopped for that yet
 
 	// Damaged maps extent names to the incarnation of a damaged copy of this log.
 	Damaged map[string]string
 }
 
-// LogType says how the log of a queue manager is kept.
+// LogType is the type of a queue manager's log.
 type LogType string
 
-// The types of log. The zero value is not known.
+// Log types. The zero value means unknown.
 const (
 	Circular   LogType = "CIRCULAR"
 	Linear     LogType = "LINEAR"
-	Replicated LogType = "REPLICATED" // linear, of Native HA
+	Replicated LogType = "REPLICATED" // the linear log of Native HA
 )
 
-// LogManagement says who removes the extents of a linear log.
+// LogManagement is the qm.ini setting that determines how the extents of a linear log are
+// removed.
 type LogManagement string
 
-// The kinds of log management. The zero value is not known.
+// Log management modes. The zero value means unknown.
 const (
 	Manual    LogManagement = "Manual"
 	Automatic LogManagement = "Automatic"
 	Archiving LogManagement = "Archive"
 )
 
-// Log is the log of a queue manager, as far as it is told.
+// Log holds the configuration and status of a log. Unless noted otherwise, a zero value
+// means that the attribute was not reported.
 type Log struct {
-	Directory  string // of the extents, without a slash at its end
-	Owner      string // of the directory; empty: not told
-	Mode       string // of the directory, drwxrws---; empty: not told
-	Type       LogType
-	Management LogManagement
-	Host       HostState // where the queue manager runs
-	NotHere    string    // why it does not plainly run on this host; empty: it does
+	Directory                                         string // extent directory, without a trailing slash
+	Owner                                             string // of the directory
+	Mode                                              string // of the directory, such as drwxrws---
+	Type                                              LogType
+	Management                                        LogManagement
+	Host                                              HostState // where the queue manager runs
+	NotHere/*rename:NotHere:NotRunningReason*/ string // why it is not considered running on this host; empty if it is running
 
-	Current, Restart, Media string // CURRLOG, RECLOG, MEDIALOG; empty: not told
-	Waiting                 string // ARCHLOG: the oldest that waits for word that it is archived; empty: none, or not told
+	Current, Restart, Media string // CURRLOG, RECLOG, MEDIALOG
+	Waiting                 string // ARCHLOG: the oldest extent waiting to be archived, if any
 
-	Primary, Secondary int   // files, by qm.ini or QMSTATUS; 0: not told
-	InUse, Utilised    int   // LOGINUSE and LOGUTIL in per cent; -1: not told
-	Size, Free         int64 // of the file system in bytes; Size 0: not told
+	Primary, Secondary int   // numbers of log files, from DISPLAY QMSTATUS or qm.ini
+	InUse, Utilised    int   // LOGINUSE and LOGUTIL in percent; -1 if not reported
+	Size, Free         int64 // of the file system, in bytes
 
-	// Suppressed are the ids of messages about the log that qm.ini keeps out of
-	// the error log.
+	// Suppressed lists the IDs of log-related messages that qm.ini excludes from the
+	// error log.
 	Suppressed []string
 }
 
-// Extent is one file in the directory of the extents.
+// Extent is a file in the extent directory.
 type Extent struct {
 	Name        string
-	Number      int // of an extent
+	Number      int // extent number; 0 for foreign files
 	Bytes       int64
-	Modified    time.Time // zero: not told; says nothing of age (case 21)
-	Owner, Mode string    // empty: not told
+	Modified    time.Time // zero if unknown; not a reliable indication of log order
+	Owner, Mode string    // empty if unknown
 }
 
-// Fingerprint is what must be unchanged when the extent is deleted.
+// Fingerprint returns the attributes that must be unchanged when the extent is deleted.
 func (e Extent) Fingerprint() string {
 	text := fmt.Sprintf("bytes=%d", e.Bytes)
 	if !e.Modified.IsZero() {
@@ -88,31 +91,29 @@ func (e Extent) Fingerprint() string {
 	return text
 }
 
-// ReadExtents asks for the facts of the log of one queue manager.
+// ReadExtents observes the log of one queue manager.
 //
-// It reads the recovery points, then lists the directory, then reads the points
-// again: the first reading decides, the second must not be older. What can't be
-// learned becomes a critical finding in Inventory.Open, which keeps everything;
-// an error is returned only when ctx ends.
+// It reads the recovery points, lists the directory and reads the points again. The first
+// reading is used; the second must not be older. Missing data becomes a critical finding
+// in Inventory.Open, which blocks deletion. An error is returned only if ctx is done.
 //
-// Of a circular log there are no segments: nothing in it may go. Of a queue
-// manager that does not run here the facts are those that earlier runs saw, and
-// nothing goes either.
-func ReadExtents(ctx context.Context, asker mq.Asker, target mq.Target) (ExtentFacts, error) {
-	g := &extentGatherer{Gathering: observe.NewGathering(ctx, asker, target)}
+// A circular log has no segments. If the queue manager is not running on this host, the
+// recovery points come from earlier runs and deletion is blocked.
+func ReadExtents(ctx context.Context, querier mq.Asker, target mq.Target) (ExtentFacts, error) {
+	g := &gatherer{Gathering: observe.NewGathering(ctx, querier, target)}
 	g.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true, Weakest: recovery.FastStartup}
 	g.facts.Log.InUse, g.facts.Log.Utilised = -1, -1
 	g.Inventory = &g.facts.Inventory
 	g.SetZone()
-	g.status = g.readStatus(statusQuestion, statusOfLogQuestion)
+	g.status = g.readStatus(statusQuery, logStatusQuery)
 	g.readSettings()
-	g.findKind()
+	g.readLogType()
 	if g.facts.Log.Type == Circular {
 		g.facts.Inventory.Remover = recovery.ByManager
-		g.AddFinding(finding.LogNotPruned, "the log is circular: all of its files are in use, and nobody may delete one")
+		g.AddFinding(finding.LogNotPruned, "the log is circular: all its files are in use and must not be deleted")
 		g.checkCircular()
 	} else {
-		g.readLog()
+		g.readLinearLog()
 	}
 	g.reportLogFailures()
 	g.facts.Inventory.Observed = g.Observed
@@ -122,49 +123,102 @@ func ReadExtents(ctx context.Context, asker mq.Asker, target mq.Target) (ExtentF
 	return g.facts, nil
 }
 
-// readLog reads all of a log that is not circular.
-func (g *extentGatherer) readLog() {
+func (g *gatherer) readLinearLog() {
 	g.checkRunning()
 	g.readIdentity()
 	g.readPoints()
 	g.readDirectory()
 	g.checkManual()
-	g.readPointsAgain()
-	g.ReadAgentState(extentCopies)
+	g.recheckPoints()
+	g.ReadAgentState(extentCopyRules)
 	g.facts.Seen = g.Seen
 	g.readNotes()
-	g.buildLine()
+	g.buildInventory()
 	g.readFileSystem()
-	g.noteUnlooked()
+	g.reportUnchecked()
 }
 
-// extentGatherer collects the facts of one log.
-type extentGatherer struct {
+// gatherer holds the state of one call to ReadExtents.
+type gatherer struct {
 	observe.Gathering
 	facts ExtentFacts
 
-	status   status      // the first reading of DISPLAY QMSTATUS
-	settings logSettings // of qm.ini
-	runs     bool        // the queue manager plainly runs here, as far as anything tells
-	identity identity    // of the log
-	created  mq.Stamp    // when the log was created; zero if unknown
+	status    status      // the first reading of DISPLAY QMSTATUS
+	settings  logSettings // from qm.ini
+	isRunning bool        // the queue manager is running on this host
+	identity  identity    // of the log
+	created   mq.Stamp    // when the log was created; zero if unknown
 
-	current, restart, media extentPoint // as the first reading tells them
+	current, restart, media extentPoint // from the first reading
 
-	logged errlog.Marks // of the error log, where it tells the points
-	word   string       // that dspmq printed at first
+	loggedMarks errlog.Marks // set if the recovery points come from the error log
+	dspmqState  string       // STATUS of the first dspmq
 
-	errorLog *errlog.Marks // the latest reading, even if incomplete; nil: not read
+	errorLog *errlog.Marks // the latest reading, even if incomplete; nil if not read
 
-	listed   []Extent      // files of the directory that have the form of extents
-	numbered map[int]int   // of listed: number to index
-	kept     []keptExtent  // copies that count, by distance
-	others   []int         // distances of copies of another log of the name
-	former   []int         // distances of copies of this log that were made before it was put back
-	notes    []noteRow     // what the site's own jobs did
-	needs    []extentNeed  // all but holds
-	gaps     []extentRange // what is missing and nothing needs
-	doubts   []string      // what was not checked
-	zero     int           // the number from which distances are counted: CURRLOG, or what stands for it
-	certain  bool          // it is CURRLOG, or the error log tells what comes to the same
+	listed         []Extent       // S files in the directory
+	indexByNumber  map[int]int    // extent number to index in listed
+	stored         []storedExtent // usable copies, sorted by offset
+	otherLogCopies []int          // offsets of copies of another log with the same name
+	preResetCopies []int          // offsets of copies made before this log was reset
+	notes          []note         // notes recorded by the site's own jobs
+	needs          []extentNeed   // required ranges, excluding operator holds
+	gaps           []extentRange  // missing extents that no recovery needs
+	unchecked      []string       // checks that could not be made
+	origin         int            // number of the extent at offset 0: CURRLOG or an estimate of it
+	isCurrentKnown bool           // origin comes from CURRLOG or the restart point, not from a guess
+}
+
+// notChecked records a check that could not be made but does not block deletion.
+func (g *gatherer) notChecked(format string, args ...any) {
+	g.unchecked = append(g.unchecked, fmt.Sprintf(format, args...))
+}
+
+// reportUnchecked combines all skipped checks into one finding.
+func (g *gatherer) reportUnchecked() {
+	if g.Observed.IsZero() {
+		g.notChecked("the time of the responses (CLOCK)")
+	}
+	if len(g.unchecked) > 0 {
+		g.AddFinding(finding.NotChecked, "not checked: %s", strings.Join(g.unchecked, "; "))
+	}
+}
+
+// readFileSystem reads the size and free space of the log's file system from the SPACE
+// query, or else from LOGFSSZ (megabytes) and LOGFSUSE (percent). SHARED means that
+// QMFSSZ and QMFSUSE describe that file system.
+func (g *gatherer) readFileSystem() {
+	log := &g.facts.Log
+	if space, err := ReadPathSpace(g.Context, g.Asker, g.Target, log.Directory); err == nil {
+		log.Size, log.Free = space.Size, space.Free
+		return
+	}
+	total, _ := g.status.attribute("LOGFSSZ")
+	used, reported := g.status.attribute("LOGFSUSE")
+	if total == "SHARED" || used == "SHARED" {
+		total, _ = g.status.attribute("QMFSSZ")
+		used, _ = g.status.attribute("QMFSUSE")
+	}
+	size, errSize := strconv.ParseInt(total, 10, 40)
+	percent, errUsed := strconv.ParseInt(used, 10, 8)
+	if errSize == nil && errUsed == nil && size > 0 && percent >= 0 && percent <= 100 {
+		log.Size = size << 20
+		log.Free = log.Size / 100 * (100 - percent)
+	} else if reported && (errSize != nil || errUsed != nil) {
+		g.notChecked("the free space in the log's file system (SPACE, LOGFSUSE or QMFSUSE)")
+	}
+}
+
+// ReadPathSpace returns the size and free space of the file system that contains path.
+func ReadPathSpace(ctx context.Context, querier mq.Asker, target mq.Target, path string) (observe.PoolSpace, error) {
+	q := mq.Question{Language: mq.Space, QueueManager: target.Name, Text: path}
+	response, err := querier.Ask(ctx, q)
+	if err != nil {
+		return observe.PoolSpace{}, err
+	}
+	space, err := observe.ParseSpace(response.Body)
+	if err != nil {
+		return observe.PoolSpace{}, fmt.Errorf("%s: %w", q, err)
+	}
+	return space, nil
 }

@@ -13,30 +13,29 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// The questions by which the tests change an answer.
+// Transcript headers of the queries whose responses the tests modify.
 const (
-	qmstatus  = "MQSC QM1: DISPLAY QMSTATUS ALL"
-	qmid      = "MQSC QM1: DISPLAY QMGR QMID"
-	dspmq     = "CTL QM1: dspmq -m QM1 -o status -x"
-	dspmqinf  = "CTL QM1: dspmqinf QM1"
-	mqsini    = "FILE QM1: /var/mqm/mqs.ini"
-	qmini     = "FILE QM1: /var/mqm/qmgrs/QM1/qm.ini"
-	active    = "LOGDIR QM1: /var/mqm/log/QM1/active"
-	above     = "LOGDIR QM1: /var/mqm/log/QM1"
-	errorLog  = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"
-	manifests = "STORE QM1: manifests"
-	holds     = "HOLD QM1: holds"
-	notes     = "NOTE QM1: notes"
-	seen      = "HISTORY QM1: segments"
+	qmstatus     = "MQSC QM1: DISPLAY QMSTATUS ALL"
+	qmid         = "MQSC QM1: DISPLAY QMGR QMID"
+	dspmq        = "CTL QM1: dspmq -m QM1 -o status -x"
+	dspmqinf     = "CTL QM1: dspmqinf QM1"
+	mqsini       = "FILE QM1: /var/mqm/mqs.ini"
+	qmini        = "FILE QM1: /var/mqm/qmgrs/QM1/qm.ini"
+	activeDir    = "LOGDIR QM1: /var/mqm/log/QM1/active"
+	parentDir    = "LOGDIR QM1: /var/mqm/log/QM1"
+	errorLog     = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"
+	manifests    = "STORE QM1: manifests"
+	holds        = "HOLD QM1: holds"
+	notes        = "NOTE QM1: notes"
+	historyQuery = "HISTORY QM1: segments"
 )
 
-// script is a transcript that tests change block by block.
+// script is a transcript that tests modify block by block.
 type script struct {
 	clock  string
 	blocks [][2]string // header, body
 }
 
-// text writes the transcript.
 func (s script) text() string {
 	var b strings.Builder
 	if s.clock != "" {
@@ -49,7 +48,7 @@ func (s script) text() string {
 	return b.String()
 }
 
-// without gives a copy that lacks every block of a question.
+// without returns a copy without the responses to the given queries.
 func (s script) without(headers ...string) script {
 	s.blocks = slices.DeleteFunc(slices.Clone(s.blocks), func(b [2]string) bool {
 		return slices.Contains(headers, strings.TrimPrefix(b[0], "ERROR "))
@@ -57,7 +56,7 @@ func (s script) without(headers ...string) script {
 	return s
 }
 
-// with gives a copy with other answers to a question: asked again the second.
+// with returns a copy in which a query gets the given responses in order.
 func (s script) with(header string, bodies ...string) script {
 	s = s.without(header)
 	for _, body := range bodies {
@@ -66,7 +65,7 @@ func (s script) with(header string, bodies ...string) script {
 	return s
 }
 
-// failing gives a copy in which a question fails.
+// failing returns a copy in which a query fails.
 func (s script) failing(header, body string) script {
 	s = s.without(header)
 	s.blocks = append(s.blocks, [2]string{"ERROR " + header, body})
@@ -84,19 +83,19 @@ func (s script) body(t *testing.T, header string) string {
 	return ""
 }
 
-// edit gives a copy in one of whose answers a text is replaced, which must stand
-// in it.
+// edit returns a copy with old replaced in one response, which must contain it.
 func (s script) edit(t *testing.T, header, old, replacement string) script {
 	t.Helper()
 	body := s.body(t, header)
 	if !strings.Contains(body, old) {
-		t.Fatalf("%q does not stand in %s", old, header)
+		t.Fatalf("%q not found in %s", old, header)
 	}
 	return s.with(header, strings.ReplaceAll(body, old, replacement))
 }
 
-// again gives a copy whose second reading of DISPLAY QMSTATUS differs.
-func (s script) again(t *testing.T, old, replacement string) script {
+// editSecondStatus returns a copy with old replaced in the second DISPLAY QMSTATUS
+// response only.
+func (s script) editSecondStatus(t *testing.T, old, replacement string) script {
 	t.Helper()
 	first := s.body(t, qmstatus)
 	return s.with(qmstatus, first, s.edit(t, qmstatus, old, replacement).body(t, qmstatus))
@@ -136,40 +135,38 @@ QueueManager:
    InstallationName=Installation1
 `
 
-// file writes a line of LOGDIR.
-func file(name string) string {
+// fileLine returns one line of a LOGDIR response.
+func fileLine(name string) string {
 	return name + " 16785408 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----\n"
 }
 
-// files writes the extents from one number to another, which may wrap.
-func files(from, to int) string {
+// extentLines returns the LOGDIR lines for a range of extents, which may wrap.
+func extentLines(from, to int) string {
 	var b strings.Builder
 	for n := from; ; n++ {
-		b.WriteString(file(mq.ExtentName(n)))
+		b.WriteString(fileLine(mq.ExtentName(n)))
 		if mq.ExtentName(n) == mq.ExtentName(to) {
 			return b.String()
 		}
 	}
 }
 
-// linear is a linear log of a queue manager on a system that tells all it can:
-// with these extents, current, restart and media point.
-func linear(directory string, current, restart, media string) script {
+// linearLog returns the complete responses for a running queue manager with a linear log.
+func linearLog(listing string, current, restart, media string) script {
 	return script{"2026-05-28T02:00:00+02:00", [][2]string{
 		{qmstatus, fmt.Sprintf(statusText, current, media, restart)},
 		{qmid, "AMQ8408I: Display Queue Manager details.\n   QMNAME(QM1)   QMID(QM1_2024-01-01_12.00.00)\n"},
 		{dspmq, "QMNAME(QM1)                                               STATUS(Running)\n    INSTANCE(host1) MODE(Active)\n"},
 		{mqsini, mqsText},
 		{qmini, iniText},
-		{active, directory},
-		{above, "active 4096 2026-05-27T20:00:00Z mqm:mqm drwxrws---\namqhlctl.lfh 4096 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n"},
+		{activeDir, listing},
+		{parentDir, "active 4096 2026-05-27T20:00:00Z mqm:mqm drwxrws---\namqhlctl.lfh 4096 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n"},
 	}}
 }
 
-// usual is the log of most tests: 100 to 130, needed from 104 on by a rebuild and
-// from 112 on by a restart, and two that are formatted ahead.
-func usual() script {
-	return linear(files(100, 132), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
+// defaultLog has extents 100 to 132, with MEDIALOG 104, RECLOG 112 and CURRLOG 130.
+func defaultLog() script {
+	return linearLog(extentLines(100, 132), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
 }
 
 func (s script) player(tb testing.TB) mq.Asker {
@@ -190,9 +187,10 @@ func (s script) read(tb testing.TB) multi.ExtentFacts {
 	return facts
 }
 
-// decided gives the segments of some verdict kinds, neighbours as a range.
-func decided(facts multi.ExtentFacts, promise recovery.Promise, kinds ...recovery.VerdictKind) string {
-	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, promise).Managers[0]
+// extentsWithVerdict returns the extents that get one of the verdicts, as ranges such as
+// "S0000100-S0000103".
+func extentsWithVerdict(facts multi.ExtentFacts, rule recovery.Promise, kinds ...recovery.VerdictKind) string {
+	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers[0]
 	var list []string
 	first, last := -1, -1
 	flush := func() {
@@ -222,12 +220,12 @@ func decided(facts multi.ExtentFacts, promise recovery.Promise, kinds ...recover
 
 var conservative = recovery.Promise{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 
-func letGo(facts multi.ExtentFacts) string {
-	return decided(facts, conservative, recovery.Delete, recovery.ArchiveDelete)
+func deletedExtents(facts multi.ExtentFacts) string {
+	return extentsWithVerdict(facts, conservative, recovery.Delete, recovery.ArchiveDelete)
 }
 
-// openCodes gives the codes of what was not learned, in order.
-func openCodes(facts multi.ExtentFacts) string {
+// findingCodes returns the codes of the inventory's findings in order.
+func findingCodes(facts multi.ExtentFacts) string {
 	var codes []string
 	for _, f := range facts.Inventory.Open {
 		codes = append(codes, string(f.Code))
@@ -235,29 +233,29 @@ func openCodes(facts multi.ExtentFacts) string {
 	return strings.Join(codes, " ")
 }
 
-// extentCase is a log and what becomes of it under conservative.
+// extentCase is a log and the expected result under the conservative strategy.
 type extentCase struct {
-	name string
-	log  script
-	goes string
-	open string // codes
+	name     string
+	log      script
+	deleted  string
+	findings string // codes
 }
 
-const usualGoes = "S0000100-S0000103"
+const defaultDeleted = "S0000100-S0000103"
 
 func runExtentCases(t *testing.T, cases []extentCase) {
 	t.Helper()
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			facts := c.log.read(t)
-			if got := letGo(facts); got != c.goes {
-				t.Errorf("goes %q, want %q", got, c.goes)
+			if got := deletedExtents(facts); got != c.deleted {
+				t.Errorf("deleted %q, want %q", got, c.deleted)
 			}
-			if got := openCodes(facts); got != c.open {
-				t.Errorf("open %q, want %q", got, c.open)
+			if got := findingCodes(facts); got != c.findings {
+				t.Errorf("findings %q, want %q", got, c.findings)
 			}
-			if worst, _ := finding.Worst(facts.Inventory.Open); worst == finding.Critical && c.goes != "" {
-				t.Error("something goes beside a critical finding")
+			if worst, _ := finding.Worst(facts.Inventory.Open); worst == finding.Critical && c.deleted != "" {
+				t.Error("extents are deleted despite a critical finding")
 			}
 			if t.Failed() {
 				t.Log(facts.Inventory.Open)
@@ -266,52 +264,49 @@ func runExtentCases(t *testing.T, cases []extentCase) {
 	}
 }
 
-// The handed cases, with the right values that they give.
-func TestExtentCases(t *testing.T) {
+func TestReadExtents(t *testing.T) {
 	runExtentCases(t, []extentCase{
-		{"12: the media point is at extent 0", linear(files(0, 65), "S0000057.LOG", "S0000056.LOG", "S0000000.LOG"), "", ""},
-		{"16: one of the two is missing", usual().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), "", "mark-missing"},
-		{"17: the numbers begin anew", linear(files(9999995, 3), "S0000003.LOG", "S0000001.LOG", "S9999998.LOG"), "S9999995-S9999997", ""},
-		{"18: restart older than media", linear(files(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000120.LOG"), "S0000100-S0000111", ""},
-		{"21: times say nothing", linear(strings.Replace(files(100, 130), "S0000130.LOG 16785408 2026", "S0000130.LOG 16785408 2020", 1), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG"), usualGoes, ""},
-		{"24: no type anywhere", usual().edit(t, qmini, "   LogType=LINEAR\n", "").edit(t, qmstatus, "LOGTYPE(LINEAR)", ""), "", "log-kind-unknown"},
-		{"24: blanks, and replicated", usual().edit(t, qmini, "LogType=LINEAR", "LogType          = REPLICATED\r\n   LogManagement    = Automatic").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "", ""},
+		{"media recovery point at extent 0", linearLog(extentLines(0, 65), "S0000057.LOG", "S0000056.LOG", "S0000000.LOG"), "", ""},
+		{"MEDIALOG missing", defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), "", "mark-missing"},
+		{"extent numbers wrap", linearLog(extentLines(9999995, 3), "S0000003.LOG", "S0000001.LOG", "S9999998.LOG"), "S9999995-S9999997", ""},
+		{"restart older than media", linearLog(extentLines(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000120.LOG"), "S0000100-S0000111", ""},
+		{"modification times ignored", linearLog(strings.Replace(extentLines(100, 130), "S0000130.LOG 16785408 2026", "S0000130.LOG 16785408 2020", 1), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG"), defaultDeleted, ""},
+		{"log type not reported", defaultLog().edit(t, qmini, "   LogType=LINEAR\n", "").edit(t, qmstatus, "LOGTYPE(LINEAR)", ""), "", "log-kind-unknown"},
+		{"replicated, with spaces in qm.ini", defaultLog().edit(t, qmini, "LogType=LINEAR", "LogType          = REPLICATED\r\n   LogManagement    = Automatic").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "", ""},
 	})
 }
 
-// Case 13: R extents count, control files are known, and other names are never
-// touched.
-func TestFilesBesideExtents(t *testing.T) {
-	listing := files(0, 9) + file("amqhlctl.lfh") + file("nativeha.ini")
-	s := linear(listing, "S0000009.LOG", "S0000008.LOG", "S0000004.LOG")
-	replicated := s.with(active, listing+file("R0000009.LOG")).edit(t, qmini, "LogType=LINEAR", "LogType=REPLICATED").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)")
+// R extents are counted, control files are recognized, and other files are ignored.
+func TestNonExtentFiles(t *testing.T) {
+	listing := extentLines(0, 9) + fileLine("amqhlctl.lfh") + fileLine("nativeha.ini")
+	s := linearLog(listing, "S0000009.LOG", "S0000008.LOG", "S0000004.LOG")
+	replicated := s.with(activeDir, listing+fileLine("R0000009.LOG")).edit(t, qmini, "LogType=LINEAR", "LogType=REPLICATED").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)")
 	for _, c := range []struct {
-		log   script
-		reuse int
-		goes  string
-		open  string
+		log      script
+		reuse    int
+		deleted  string
+		findings string
 	}{
 		{s, 0, "S0000000-S0000003", ""},
-		{s.with(active, listing+file("R0000009.LOG")), 1, "S0000000-S0000003", "not-checked"},
+		{s.with(activeDir, listing+fileLine("R0000009.LOG")), 1, "S0000000-S0000003", "not-checked"},
 		{replicated, 1, "", ""},
 	} {
 		facts := c.log.read(t)
-		if len(facts.Extents) != 10 || len(facts.Reuse) != c.reuse || len(facts.Foreign) != 0 || letGo(facts) != c.goes || openCodes(facts) != c.open {
-			t.Errorf("%d S, %d R, %d others, %s goes, open %v", len(facts.Extents), len(facts.Reuse), len(facts.Foreign), letGo(facts), facts.Inventory.Open)
+		if len(facts.Extents) != 10 || len(facts.Reuse) != c.reuse || len(facts.Foreign) != 0 || deletedExtents(facts) != c.deleted || findingCodes(facts) != c.findings {
+			t.Errorf("%d S files, %d R files, %d foreign, deleted %s, findings %v", len(facts.Extents), len(facts.Reuse), len(facts.Foreign), deletedExtents(facts), facts.Inventory.Open)
 		}
 	}
-	strange := []string{"s0000001.log", "S000001.LOG", "S00000001.LOG", "S0000001.LOG.gz", "xS0000001.LOG", "S000000A.LOG", "core", "R00000.LOG", "\"a b\""}
-	for _, name := range strange {
-		facts := s.with(active, listing+file(name)).read(t)
-		if len(facts.Foreign) != 1 || letGo(facts) != "S0000000-S0000003" || openCodes(facts) != "foreign-files" {
-			t.Errorf("%s: %v, %s goes, open %v", name, facts.Foreign, letGo(facts), facts.Inventory.Open)
+	foreignNames := []string{"s0000001.log", "S000001.LOG", "S00000001.LOG", "S0000001.LOG.gz", "xS0000001.LOG", "S000000A.LOG", "core", "R00000.LOG", "\"a b\""}
+	for _, name := range foreignNames {
+		facts := s.with(activeDir, listing+fileLine(name)).read(t)
+		if len(facts.Foreign) != 1 || deletedExtents(facts) != "S0000000-S0000003" || findingCodes(facts) != "foreign-files" {
+			t.Errorf("%s: foreign %v, deleted %s, findings %v", name, facts.Foreign, deletedExtents(facts), facts.Inventory.Open)
 		}
 	}
 }
 
-// What the facts say of the log beside its segments.
-func TestLogFacts(t *testing.T) {
-	log := usual().with("SPACE QM1: /var/mqm/log/QM1/active", "size 1000\nfree 10\n").
+func TestLogAttributes(t *testing.T) {
+	log := defaultLog().with("SPACE QM1: /var/mqm/log/QM1/active", "size 1000\nfree 10\n").
 		edit(t, qmini, "Service:", "QMErrorLog:\n   ExcludeMessage=7468,7234\nService:").read(t).Log
 	want := multi.Log{
 		Directory: "/var/mqm/log/QM1/active", Owner: "mqm:mqm", Mode: "drwxrws---", Type: multi.Linear, Management: multi.Manual, Host: multi.HostRunning,
@@ -321,11 +316,11 @@ func TestLogFacts(t *testing.T) {
 	if fmt.Sprint(log) != fmt.Sprint(want) {
 		t.Errorf("%+v\nwant %+v", log, want)
 	}
-	incarnation := usual().read(t).Inventory.Incarnation
+	incarnation := defaultLog().read(t).Inventory.Incarnation
 	if incarnation != "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820" {
 		t.Error(incarnation)
 	}
-	log = usual().edit(t, qmstatus, "STANDBY(NOPERMIT)", "LOGFSSZ(1000) LOGFSUSE(75)").read(t).Log
+	log = defaultLog().edit(t, qmstatus, "STANDBY(NOPERMIT)", "LOGFSSZ(1000) LOGFSUSE(75)").read(t).Log
 	if log.Size != 1000<<20 || log.Free != 1000<<20/4 {
 		t.Errorf("size %d, free %d", log.Size, log.Free)
 	}

@@ -57,7 +57,7 @@ func parseIdentity(incarnation string) identity {
 
 // LogOf returns the log directory recorded in an incarnation, if any, and
 // whether the incarnation is that of a Multiplatforms log.
-func LogOf(incarnation string) (folder string, ofExtents bool) {
+func LogOf /*rename:LogOf:LogDirectory*/ (incarnation string) (dir string, ok bool) {
 	i := parseIdentity(incarnation)
 	return i.directory, i != identity{}
 }
@@ -110,16 +110,16 @@ func (i identity) predates(since string) bool {
 const sinceLayout = "2006-01-02T15:04:05"
 
 // readIdentity reads the QMID and the log start.
-func (g *extentGatherer) readIdentity() {
-	day, _ := g.status.tells("LOGSTRDA")
-	clock, _ := g.status.tells("LOGSTRTI")
-	position, _ := g.status.tells("LOGSTRL")
+func (g *gatherer) readIdentity() {
+	day, _ := g.status.attribute("LOGSTRDA")
+	clock, _ := g.status.attribute("LOGSTRTI")
+	position, _ := g.status.attribute("LOGSTRL")
 	g.identity.logStart = strings.Join(strings.Fields(day+" "+clock+" "+position), " ")
 	if body, ok := g.Try(mq.MQSC, observe.QMIDQuestion); ok {
 		g.identity.qmid = observe.ParseQMID(body, g.Target.Name)
 	}
 	if g.identity.qmid == "" {
-		g.doubt("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuestion, behindColon(g.WhyNot(observe.QMIDQuestion)))
+		g.notChecked("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuestion, colonSuffix(g.WhyNot(observe.QMIDQuestion)))
 	}
 }
 
@@ -148,13 +148,13 @@ func groupCopies(copies []recovery.Copy) []copyGroup {
 		if !c.Verified {
 			continue
 		}
-		at, ok := index[c.Incarnation]
+		i, ok := index[c.Incarnation]
 		if !ok {
-			at, index[c.Incarnation] = len(groups), len(groups)
+			i, index[c.Incarnation] = len(groups), len(groups)
 			id := parseIdentity(c.Incarnation)
 			groups = append(groups, copyGroup{identity: id, start: parseLogStart(id.logStart)})
 		}
-		groups[at].copies = append(groups[at].copies, c)
+		groups[i].copies = append(groups[i].copies, c)
 	}
 	return groups
 }

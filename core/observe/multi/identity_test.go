@@ -5,16 +5,17 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 func startedAt(day, lsn string) string {
 	return "qmid=QM1_2024-01-01_12.00.00; log=/old/QM1; begun=2026-05-" + day + " 12:00:00 <0:0:" + lsn + ":0>"
 }
 
-// restarted is the usual log after a restart on 27 May at LSN 0:0:90:0.
+// restarted returns defaultLog after a restart on 27 May at LSN 0:0:90:0.
 func restarted(t *testing.T) script {
 	t.Helper()
-	return usual().edit(t, qmstatus, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-27)").edit(t, qmstatus, "0:0:0:4820", "<0:0:90:0>")
+	return defaultLog().edit(t, qmstatus, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-27)").edit(t, qmstatus, "0:0:0:4820", "<0:0:90:0>")
 }
 
 func TestCopiesAcrossLogStarts(t *testing.T) {
@@ -37,19 +38,19 @@ func TestCopiesAcrossLogStarts(t *testing.T) {
 		for _, stored := range facts.Inventory.Copies {
 			valid = append(valid, stored.From)
 		}
-		if got := strings.Join(valid, " "); got != c.valid || openCodes(facts) != c.findings {
+		if got := strings.Join(valid, " "); got != c.valid || findingCodes(facts) != c.findings {
 			t.Errorf("%s: valid copies %q, want %q; findings %v", c.name, got, c.valid, facts.Inventory.Open)
 		}
 	}
 }
 
 func TestHistoryAndNotesSurviveRestart(t *testing.T) {
-	facts := restarted(t).with(seen, sightings+"2026-05-20T02:00:00Z,restart,,S0000120.LOG,\n").read(t)
+	facts := restarted(t).with(historyQuery, historyColumns+"2026-05-20T02:00:00Z,restart,,S0000120.LOG,\n").read(t)
 	if !facts.PutBack {
 		t.Error("a recovery point seen before the restart was ignored")
 	}
 	facts = restarted(t).with(notes, "ID,AT,KIND,SEGMENT\n1,2026-05-20T02:00:00Z,data-backup,S0000102.LOG\n").read(t)
-	if got := letGo(facts); openCodes(facts) != "" || !strings.HasPrefix(got, "S0000100") {
+	if got := deletedExtents(facts); findingCodes(facts) != "" || !strings.HasPrefix(got, "S0000100") {
 		t.Errorf("note made before the restart: eligible %q, findings %v", got, facts.Inventory.Open)
 	}
 }
@@ -70,5 +71,82 @@ func TestContinuesLog(t *testing.T) {
 	}
 	if multi.ContinuesLog("QMA/AMQAJRN", "QMA/AMQBJRN") {
 		t.Error("two journals were taken for one")
+	}
+}
+
+const historyColumns = "AT,KIND,LIBRARY,SEGMENT,POSITION\n"
+
+// A recovery point that went back blocks deletion until an applying run has stopped for
+// it, however many observations follow.
+func TestRevertedLog(t *testing.T) {
+	base := defaultLog() // RECLOG 112, MEDIALOG 104
+	const (
+		before = "2026-05-27T02:00:00Z,restart,,S0000120.LOG,\n"
+		after  = "2026-05-27T03:00:00Z,restart,,S0000112.LOG,\n"
+	)
+	row := func(kind string) string { return "2026-05-27T02:30:00Z," + kind + ",,S0000125.LOG,\n" }
+	for _, c := range []struct {
+		name, rows, deleted, findings string
+		reverted                      bool
+	}{
+		{"point went back", before, "", "mark-went-back", true},
+		{"observed again since", before + after, "", "mark-went-back", true},
+		{"seen by a dry run, point has caught up", "2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n" + row("put-back-seen"), "", "mark-went-back", true},
+		{"acknowledged by a run", before + row("put-back") + after, defaultDeleted, "", false},
+		{"seen by a dry run, then acknowledged", before + "2026-05-27T02:20:00Z,put-back-seen,,S0000125.LOG,\n" + row("put-back"), defaultDeleted, "", false},
+		{"reverted again", row("put-back") + "2026-05-27T03:00:00Z,restart,,S0000121.LOG,\n", "", "mark-went-back", true},
+	} {
+		facts := base.with(historyQuery, historyColumns+c.rows).read(t)
+		if deletedExtents(facts) != c.deleted || findingCodes(facts) != c.findings || facts.PutBack != c.reverted {
+			t.Errorf("%s: deleted %q, findings %v, reverted %t", c.name, deletedExtents(facts), facts.Inventory.Open, facts.PutBack)
+		}
+	}
+}
+
+// Copies made before a reset are unusable. Later copies are usable, even if only the
+// manifests record the reset.
+func TestCopiesAcrossResets(t *testing.T) {
+	base := defaultLog()
+	lost := base.edit(t, activeDir, fileLine("S0000105.LOG"), "")
+	const row = "2026-05-27T02:30:00Z,put-back,,S0000125.LOG,\n"
+	resetAt := func(at string) string { return defaultIncarnation + "; life=" + at }
+	copyOf := func(incarnation string) string { return manifestWith(105, 16785408, "YES", incarnation) }
+	for _, c := range []struct {
+		name, rows, copies, deleted, findings string
+	}{
+		{"never reset", "", copyOf(defaultIncarnation), "S0000100-S0000103", ""},
+		{"made before the reset", row, copyOf(defaultIncarnation), "", "copies-of-another-log"},
+		{"no incarnation", row, copyOf(""), "", "copies-of-another-log"},
+		{"made after the reset", row, copyOf(resetAt("2026-05-27T02:30:00Z")), "S0000100-S0000103", ""},
+		{"made after an earlier reset", row, copyOf(resetAt("2026-05-26T02:30:00Z")), "", "copies-of-another-log"},
+		{"reset recorded only in the manifest", "", copyOf(resetAt("2026-05-27T02:30:00Z")), "S0000100-S0000103", ""},
+		{"reset recorded only in a later manifest", "", manifestOf(104) + copyOf(defaultIncarnation) + manifestWith(106, 16785408, "YES", resetAt("2026-05-27T02:30:00Z")), "", "copies-of-another-log"},
+		{"ahead, made after the reset", row, copyOf(resetAt("2026-05-27T02:30:00Z")) + manifestWith(131, 16785408, "YES", resetAt("2026-05-27T02:30:00Z")), "", "mark-went-back copies-of-another-log"},
+		{"ahead, made before the reset", row, copyOf(resetAt("2026-05-27T02:30:00Z")) + manifestOf(131), "S0000100-S0000103", ""},
+	} {
+		facts := lost.with(historyQuery, historyColumns+c.rows).with(manifests, manifestColumns+c.copies).read(t)
+		deleted := extentsWithVerdict(facts, recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}, recovery.Delete)
+		if deleted != c.deleted || findingCodes(facts) != c.findings {
+			t.Errorf("%s: deleted %q, findings %v", c.name, deleted, facts.Inventory.Open)
+		}
+	}
+}
+
+// An incarnation without a recorded reset predates every reset.
+func TestSameLogAcrossResets(t *testing.T) {
+	const first, second = defaultIncarnation + "; life=2026-05-26T02:30:00Z", defaultIncarnation + "; life=2026-05-27T02:30:00Z"
+	for _, c := range []struct {
+		a, b        string
+		same, known bool
+	}{
+		{first, first, true, true}, {defaultIncarnation, defaultIncarnation, true, true}, {"log=/l; life=x", "log=/l; life=x", true, false},
+		{first, second, false, true}, {first, defaultIncarnation, false, true}, {defaultIncarnation, first, false, true}, {first, "", false, true}, {"", first, false, true},
+	} {
+		if same, known := multi.SameLog(c.a, c.b); same != c.same || known != c.known {
+			t.Errorf("%s\n%s: %t, %t", c.a, c.b, same, known)
+		}
+	}
+	if dir, ok := multi.LogOf(strings.TrimPrefix(second, "qmid=QM1_2024-01-01_12.00.00; ")); dir != "/var/mqm/log/QM1" || !ok {
+		t.Error(dir, ok)
 	}
 }

@@ -17,388 +17,385 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// extentWorld is a log as it really is. Extents are counted from the first that
-// was ever written, without an end; the system shows their numbers only.
-type extentWorld struct {
-	base    int // the number of extent 0
-	first   int // the oldest that is listed
-	current int
-	restart int
-	media   int
-	ahead   int // formatted ahead
-	missing map[int]bool
-	odd     map[int]string // size or owner of those that are not as the others
-	stored  map[int]bool
-	other   map[int]bool // copies of another log of the name
-	reuse   int
-	noted   int    // data backup from here; -1: none
-	held    int    // by an operator from here; -1: not
-	played  int    // another queue manager has replayed up to here; -1: there is none
-	manages string // LogManagement
-	waiting int    // the oldest that waits to be archived (ARCHLOG); -1: none
-	runs    bool
-	told    bool // by DISPLAY QMSTATUS; else by the error log
-	age     time.Duration
-	started time.Duration // before now
-	moved   int           // how far the points went on, or back, between both readings
-	asked   int
+// logModel is the true state of a log. It identifies extents by an index that starts at 0
+// and never wraps; responses show only extent numbers.
+type logModel struct {
+	base       int // extent number of index 0
+	first      int // oldest extent on disk
+	current    int
+	restart    int
+	media      int
+	ahead      int // count of preformatted extents
+	missing    map[int]bool
+	abnormal   map[int]string // listing attributes of extents with a wrong size, owner or type
+	stored     map[int]bool
+	otherLog   map[int]bool // copies of another log with the same name
+	reuse      int
+	backup     int    // first extent that a data backup needs, or -1
+	held       int    // first extent that an operator holds, or -1
+	replayed   int    // last extent that another queue manager replayed, or -1
+	management string // LogManagement
+	waiting    int    // oldest extent waiting to be archived (ARCHLOG), or -1
+	isRunning  bool
+	hasStatus  bool // if false, the recovery points come from the error log
+	// of the recovery points in the error log
+	age         time.Duration
+	started     time.Duration // time since the queue manager started
+	moved       int           // how far the points move between the two readings
+	statusCalls int
 }
 
-var worldNow = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+var modelNow = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
-// drawExtents lives the life of a log: extents are written, points move, extents
-// are archived and pruned, lost, restored by others; the host is the active one
-// or not.
-func drawExtents(t *rapid.T) *extentWorld {
-	draw := func(low, high int, what string) int {
-		return low + int(spread(rapid.Uint64().Draw(t, what))%uint64(high-low+1))
+// drawLogModel generates a random log with archived, pruned, lost and foreign extents, on
+// an active or standby host.
+func drawLogModel(t *rapid.T) *logModel {
+	draw := func(low, high int, label string) int {
+		return low + int(spread(rapid.Uint64().Draw(t, label))%uint64(high-low+1))
 	}
-	w := &extentWorld{missing: map[int]bool{}, odd: map[int]string{}, stored: map[int]bool{}, other: map[int]bool{}, noted: -1, held: -1, played: -1, waiting: -1, manages: "Manual", runs: true, told: true}
-	w.base = draw(0, 9_999_999, "base")
+	m := &logModel{missing: map[int]bool{}, abnormal: map[int]string{}, stored: map[int]bool{}, otherLog: map[int]bool{}, backup: -1, held: -1, replayed: -1, waiting: -1, management: "Manual", isRunning: true, hasStatus: true}
+	m.base = draw(0, 9_999_999, "base")
 	if draw(0, 1, "near the end") == 1 {
-		w.base = 9_999_999 - draw(0, 60, "to the end")
+		m.base = 9_999_999 - draw(0, 60, "to the end")
 	}
-	w.current = draw(0, 60, "written")
-	w.restart = draw(max(0, w.current-25), w.current, "restart")
-	w.media = draw(max(0, w.current-50), w.current, "media")
-	w.first = draw(0, min(w.current, min(w.restart, w.media)+5), "pruned")
-	w.ahead, w.reuse = draw(0, 3, "ahead"), draw(0, 3, "reuse")
-	for i := range w.current {
-		if draw(0, 9, "stored") < 5 || i < w.first && draw(0, 9, "stored too") < 8 {
-			w.stored[i] = true
+	m.current = draw(0, 60, "written")
+	m.restart = draw(max(0, m.current-25), m.current, "restart")
+	m.media = draw(max(0, m.current-50), m.current, "media")
+	m.first = draw(0, min(m.current, min(m.restart, m.media)+5), "pruned")
+	m.ahead, m.reuse = draw(0, 3, "ahead"), draw(0, 3, "reuse")
+	for i := range m.current {
+		if draw(0, 9, "stored") < 5 || i < m.first && draw(0, 9, "stored too") < 8 {
+			m.stored[i] = true
 		}
 		if draw(0, 19, "of another log") == 0 {
-			w.other[i] = true
+			m.otherLog[i] = true
 		}
 	}
 	switch draw(0, 9, "damage") {
 	case 0:
-		w.missing[draw(0, w.current, "missing")] = true
+		m.missing[draw(0, m.current, "missing")] = true
 	case 1:
-		w.odd[draw(0, w.current, "odd")] = "4096 2026-05-27T20:00:00Z mqm:mqm -rw-rw----"
+		m.abnormal[draw(0, m.current, "odd")] = "4096 2026-05-27T20:00:00Z mqm:mqm -rw-rw----"
 	case 2:
-		w.odd[draw(0, w.current, "foreign")] = "16785408 2026-05-27T20:00:00Z root:root -rw-rw----"
+		m.abnormal[draw(0, m.current, "foreign")] = "16785408 2026-05-27T20:00:00Z root:root -rw-rw----"
 	case 3:
-		w.odd[draw(0, w.current, "link")] = "16785408 2026-05-27T20:00:00Z mqm:mqm lrwxrwxrwx"
+		m.abnormal[draw(0, m.current, "link")] = "16785408 2026-05-27T20:00:00Z mqm:mqm lrwxrwxrwx"
 	}
 	switch draw(0, 7, "management") {
 	case 0:
-		w.manages = "Automatic"
+		m.management = "Automatic"
 	case 1:
-		w.manages, w.waiting = "Archive", draw(w.first-1, w.current, "waiting")
+		m.management, m.waiting = "Archive", draw(m.first-1, m.current, "waiting")
 	}
-	if held := draw(w.first, w.current, "held"); draw(0, 7, "hold") == 0 && w.whole(held) {
-		w.held = held
+	if held := draw(m.first, m.current, "held"); draw(0, 7, "hold") == 0 && m.isIntact(held) {
+		m.held = held
 	}
-	if w.current > 0 && draw(0, 7, "replayed") == 0 {
-		w.played = draw(min(max(0, w.first-3), w.current-1), w.current-1, "played")
+	if m.current > 0 && draw(0, 7, "replayed") == 0 {
+		m.replayed = draw(min(max(0, m.first-3), m.current-1), m.current-1, "played")
 	}
 	switch draw(0, 11, "trouble") {
 	case 0:
-		w.runs = false
+		m.isRunning = false
 	case 1, 2:
-		w.told, w.age, w.started = false, time.Duration(draw(0, 30, "age"))*time.Hour, time.Duration(draw(0, 30, "started"))*time.Hour
+		m.hasStatus, m.age, m.started = false, time.Duration(draw(0, 30, "age"))*time.Hour, time.Duration(draw(0, 30, "started"))*time.Hour
 	case 3:
-		w.moved = draw(-3, 3, "moved")
+		m.moved = draw(-3, 3, "moved")
 	case 4:
-		w.noted = draw(0, w.current, "noted")
+		m.backup = draw(0, m.current, "noted")
 	}
-	return w
+	return m
 }
 
-func (w *extentWorld) name(i int) string { return mq.ExtentName(w.base + i) }
+func (m *logModel) name(i int) string { return mq.ExtentName(m.base + i) }
 
-func (w *extentWorld) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
-	answer := mq.Answer{At: worldNow}
+func (m *logModel) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	response := mq.Answer{At: modelNow}
 	text := ""
 	switch q.String() {
 	case qmstatus:
-		if !w.runs {
-			return answer, &mq.Failed{Question: q, Body: []byte("AMQ8146E: not available\n")}
+		if !m.isRunning {
+			return response, &mq.Failed{Question: q, Body: []byte("AMQ8146E: not available\n")}
 		}
-		if !w.told {
-			return answer, &mq.NotAnswered{Question: q}
+		if !m.hasStatus {
+			return response, &mq.NotAnswered{Question: q}
 		}
 		moved := 0
-		if w.asked++; w.asked > 1 {
-			moved = w.moved
+		if m.statusCalls++; m.statusCalls > 1 {
+			moved = m.moved
 		}
-		text = fmt.Sprintf(statusText, w.name(w.current+moved), w.name(w.media+moved), w.name(w.restart+moved))
-		if w.waiting >= 0 {
-			text = strings.Replace(text, "ARCHLOG( )", "ARCHLOG("+w.name(w.waiting)+")", 1)
+		text = fmt.Sprintf(statusText, m.name(m.current+moved), m.name(m.media+moved), m.name(m.restart+moved))
+		if m.waiting >= 0 {
+			text = strings.Replace(text, "ARCHLOG( )", "ARCHLOG("+m.name(m.waiting)+")", 1)
 		}
 	case qmid:
 		text = "QMNAME(QM1) QMID(QM1_2024-01-01_12.00.00)\n"
 	case dspmq:
 		text = "QMNAME(QM1) STATUS(Running)\n"
-		if !w.runs {
+		if !m.isRunning {
 			text = "QMNAME(QM1) STATUS(Running as standby)\n"
 		}
 	case mqsini:
 		text = mqsText
 	case qmini:
-		text = strings.Replace(iniText, "   LogBufferPages", "   LogManagement="+w.manages+"\n   LogBufferPages", 1)
-	case active:
-		text = w.listing()
-	case above:
+		text = strings.Replace(iniText, "   LogBufferPages", "   LogManagement="+m.management+"\n   LogBufferPages", 1)
+	case activeDir:
+		text = m.listing()
+	case parentDir:
 		text = "active 4096 - mqm:mqm drwxrws---\namqhlctl.lfh 4096\n"
 	case errorLog:
-		text = w.errorLog()
+		text = m.errorLog()
 	case manifests:
-		text = w.manifests()
+		text = m.manifests()
 	case notes:
 		text = "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"
-		if w.noted >= 0 {
-			text += "1,2026-05-20T18:00:00Z,data-backup,," + w.name(w.noted) + ",,\n"
+		if m.backup >= 0 {
+			text += "1,2026-05-20T18:00:00Z,data-backup,," + m.name(m.backup) + ",,\n"
 		}
-		if w.played >= 0 {
-			text += "2,2026-05-20T18:00:00Z,replayed,," + w.name(w.played) + ",,\n"
+		if m.replayed >= 0 {
+			text += "2,2026-05-20T18:00:00Z,replayed,," + m.name(m.replayed) + ",,\n"
 		}
 	case holds:
-		if w.held >= 0 {
-			text = "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,," + w.name(w.held) + ",case 4711\n"
+		if m.held >= 0 {
+			text = "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,," + m.name(m.held) + ",case 4711\n"
 		}
 	default:
 		if !q.Language.OfHost() {
-			return answer, &mq.NotAnswered{Question: q}
+			return response, &mq.NotAnswered{Question: q}
 		}
 	}
-	answer.Body = []byte(text)
-	return answer, nil
+	response.Body = []byte(text)
+	return response, nil
 }
 
-func (w *extentWorld) listing() string {
+func (m *logModel) listing() string {
 	var lines []string
-	for i := w.first; i <= w.current+w.ahead; i++ {
-		switch odd, ok := w.odd[i]; {
-		case w.missing[i]:
+	for i := m.first; i <= m.current+m.ahead; i++ {
+		switch abnormal, ok := m.abnormal[i]; {
+		case m.missing[i]:
 		case ok:
-			lines = append(lines, w.name(i)+" "+odd+"\n")
+			lines = append(lines, m.name(i)+" "+abnormal+"\n")
 		default:
-			lines = append(lines, file(w.name(i)))
+			lines = append(lines, fileLine(m.name(i)))
 		}
 	}
-	for i := range w.reuse {
-		lines = append(lines, file("R"+w.name(w.first + i)[1:]))
+	for i := range m.reuse {
+		lines = append(lines, fileLine("R"+m.name(m.first + i)[1:]))
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "")
 }
 
-func (w *extentWorld) errorLog() string {
+func (m *logModel) errorLog() string {
 	header := func(at time.Time) string {
 		return at.Format("01/02/2006 03:04:05 PM") + " - Process(1.1) User(mqm) Program(amqzmuc0)\n                    Host(h) Installation(Installation1)\n                    VRMF(9.1.0.0) QMgr(QM1)\n                    Time(" + at.Format("2006-01-02T15:04:05.000Z") + ")\n\n"
 	}
 	record := func(at time.Time, text string) string {
 		return header(at) + text + "\n\nEXPLANATION:\nx\nACTION:\nNone.\n----- amqzmuc0.c : 1 ----------------------------------------------------------\n"
 	}
-	marks := record(worldNow.Add(-w.age), "AMQ7467I: The oldest log file required to start queue manager QM1 is\n"+w.name(w.restart)+".") +
-		record(worldNow.Add(-w.age), "AMQ7468I: The oldest log file required to perform media recovery of queue\nmanager QM1 is "+w.name(w.media)+".")
-	start := record(worldNow.Add(-w.started), "AMQ8003I: IBM MQ queue manager QM1 started using V9.1.0.0.")
-	if w.started > w.age {
+	marks := record(modelNow.Add(-m.age), "AMQ7467I: The oldest log file required to start queue manager QM1 is\n"+m.name(m.restart)+".") +
+		record(modelNow.Add(-m.age), "AMQ7468I: The oldest log file required to perform media recovery of queue\nmanager QM1 is "+m.name(m.media)+".")
+	start := record(modelNow.Add(-m.started), "AMQ8003I: IBM MQ queue manager QM1 started using V9.1.0.0.")
+	if m.started > m.age {
 		return start + marks
 	}
 	return marks + start
 }
 
-func (w *extentWorld) manifests() string {
+func (m *logModel) manifests() string {
 	var b strings.Builder
 	b.WriteString(manifestColumns)
-	row := func(i int, of string) {
-		fmt.Fprintf(&b, "vault,QM1,,%s,,,,,16785408,6f1e,YES,%s\n", w.name(i), of)
+	row := func(i int, incarnation string) {
+		fmt.Fprintf(&b, "vault,QM1,,%s,,,,,16785408,6f1e,YES,%s\n", m.name(i), incarnation)
 	}
-	for _, i := range slices.Sorted(maps.Keys(w.stored)) {
+	for _, i := range slices.Sorted(maps.Keys(m.stored)) {
 		row(i, "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1")
 	}
-	for _, i := range slices.Sorted(maps.Keys(w.other)) {
+	for _, i := range slices.Sorted(maps.Keys(m.otherLog)) {
 		row(i, "qmid=QM1_2020-01-01_12.00.00; log=/var/mqm/log/QM1")
 	}
 	return b.String()
 }
 
-// whole tells whether an extent is on the system as the queue manager can read
-// it.
-func (w *extentWorld) whole(i int) bool {
-	_, odd := w.odd[i]
-	return i >= w.first && !w.missing[i] && !odd
+// isIntact reports whether an extent is on disk and usable by the queue manager.
+func (m *logModel) isIntact(i int) bool {
+	_, abnormal := m.abnormal[i]
+	return i >= m.first && !m.missing[i] && !abnormal
 }
 
-// sound tells whether anything may go at all: the points are those of now, this
-// is the host, and what is needed is there.
-func (w *extentWorld) sound(strategy recovery.Strategy) bool {
-	stale := !w.told && (w.age > 24*time.Hour || w.started <= w.age)
-	newest := w.current
-	gone := w.missing[newest] || strings.HasPrefix(w.linkMode(newest), "l") // a link is no extent, and is reported
-	if !w.told && gone && w.ahead == 0 && max(w.restart, w.media) < newest {
-		newest-- // the error log does not tell which one is written: a log that ends before it looks the same
+// isPrunable reports whether any deletion is allowed: the recovery points are current,
+// the queue manager runs on this host, and all required extents exist.
+func (m *logModel) isPrunable(strategy recovery.Strategy) bool {
+	stale := !m.hasStatus && (m.age > 24*time.Hour || m.started <= m.age)
+	newest := m.current
+	gone := m.missing[newest] || strings.HasPrefix(m.abnormalMode(newest), "l") // a link is not an extent
+	if !m.hasStatus && gone && m.ahead == 0 && max(m.restart, m.media) < newest {
+		newest-- // without CURRLOG, this looks like a log that ends one extent earlier
 	}
-	if !w.runs || w.moved < 0 || stale || !w.whole(newest) {
+	if !m.isRunning || m.moved < 0 || stale || !m.isIntact(newest) {
 		return false
 	}
-	direct := w.direct(strategy)
-	for i := w.oldest(); i <= newest; i++ {
-		if !w.whole(i) && (i >= direct || !w.stored[i] || strings.HasPrefix(w.linkMode(i), "l")) {
+	onDisk := m.oldestOnDisk(strategy)
+	for i := m.oldestNeeded(); i <= newest; i++ {
+		if !m.isIntact(i) && (i >= onDisk || !m.stored[i] || strings.HasPrefix(m.abnormalMode(i), "l")) {
 			return false
 		}
 	}
 	return true
 }
 
-// direct is the oldest extent that the strategy has to find on the system.
-func (w *extentWorld) direct(strategy recovery.Strategy) int {
-	direct := w.restart
+// oldestOnDisk returns the oldest extent that the strategy requires on disk.
+func (m *logModel) oldestOnDisk(strategy recovery.Strategy) int {
+	onDisk := m.restart
 	switch strategy {
 	case recovery.Conservative:
-		direct = min(direct, w.media)
+		onDisk = min(onDisk, m.media)
 	case recovery.Aggressive:
-		return w.current
+		return m.current
 	}
-	if w.played >= 0 {
-		direct = min(direct, w.played+1)
+	if m.replayed >= 0 {
+		onDisk = min(onDisk, m.replayed+1)
 	}
-	return direct
+	return onDisk
 }
 
-func (w *extentWorld) linkMode(i int) string {
-	words := strings.Fields(w.odd[i])
-	if len(words) == 0 || i < w.first {
+func (m *logModel) abnormalMode(i int) string {
+	fields := strings.Fields(m.abnormal[i])
+	if len(fields) == 0 || i < m.first {
 		return ""
 	}
-	return words[len(words)-1]
+	return fields[len(fields)-1]
 }
 
-// oldest is the oldest extent that any recovery reads.
-func (w *extentWorld) oldest() int {
-	oldest := min(w.restart, w.media)
-	if w.noted >= 0 {
-		oldest = min(oldest, w.noted)
+// oldestNeeded returns the oldest extent that any recovery reads.
+func (m *logModel) oldestNeeded() int {
+	oldest := min(m.restart, m.media)
+	if m.backup >= 0 {
+		oldest = min(oldest, m.backup)
 	}
-	if w.played >= 0 {
-		oldest = min(oldest, w.played+1)
+	if m.replayed >= 0 {
+		oldest = min(oldest, m.replayed+1)
 	}
 	return oldest
 }
 
-// Over random logs nothing that an oracle needs is let go, and at least 95 per
-// cent of what it lets go. Where the queue manager removes extents itself all are
-// archived that nothing else keeps. The oracle counts extents without an end and sees what
-// a recovery would read; it shares no code with the rule. And the numbers do not
-// matter: the same log with every number moved gives the same plan.
+// TestExtentsAgainstOracle compares plans for random logs with an independent model. No
+// required extent may be deleted, and at least 95% of the eligible ones must be. If the
+// queue manager removes extents itself, all that the site needs must be archived.
+// Shifting all extent numbers must not change the plan.
 func TestExtentsAgainstOracle(t *testing.T) {
-	let, could := 0, 0
-	history := func(t *rapid.T) {
-		w := drawExtents(t)
-		promise := recovery.Promise{
+	totalDeleted, totalEligible := 0, 0
+	property := func(t *rapid.T) {
+		m := drawLogModel(t)
+		rule := recovery.Promise{
 			Strategy:      rapid.SampledFrom([]recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(t, "strategy"),
 			Unsaved:       rapid.SampledFrom([]recovery.Unsaved{recovery.SaveUnsaved, recovery.DeleteUnsaved}).Draw(t, "unsaved"),
 			TrustErrorLog: rapid.Bool().Draw(t, "trust"),
 		}
-		verdicts := w.decide(t, promise)
-		goes, most := w.check(t, verdicts, promise)
-		let, could = let+goes, could+most
-		shifted := *w
-		shifted.base, shifted.asked = (w.base+rapid.IntRange(0, 9_999_999).Draw(t, "shift"))%10_000_000, 0
-		if got := shifted.decide(t, promise); !slices.Equal(got, verdicts) {
-			t.Fatalf("with other numbers: %v, was %v", got, verdicts)
+		verdicts := m.decide(t, rule)
+		deleted, eligible := m.check(t, verdicts, rule)
+		totalDeleted, totalEligible = totalDeleted+deleted, totalEligible+eligible
+		shifted := *m
+		shifted.base, shifted.statusCalls = (m.base+rapid.IntRange(0, 9_999_999).Draw(t, "shift"))%10_000_000, 0
+		if got := shifted.decide(t, rule); !slices.Equal(got, verdicts) {
+			t.Fatalf("verdicts with shifted numbers: %v, want %v", got, verdicts)
 		}
 	}
 	testrun.Checks(t, 300, 3000)
-	rapid.Check(t, history)
-	t.Logf("let go %d of %d", let, could)
-	if let*100 < could*95 {
-		t.Errorf("only %d of the %d that the oracle lets go were let go", let, could)
+	rapid.Check(t, property)
+	t.Logf("deleted %d of %d eligible extents", totalDeleted, totalEligible)
+	if totalDeleted*100 < totalEligible*95 {
+		t.Errorf("deleted only %d of %d eligible extents", totalDeleted, totalEligible)
 	}
 }
 
-// decide gives the verdict of each extent up to the current one.
-func (w *extentWorld) decide(t *rapid.T, promise recovery.Promise) []recovery.VerdictKind {
-	facts, err := multi.ReadExtents(t.Context(), w, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+// decide returns the verdict for each extent up to the current one.
+func (m *logModel) decide(t *rapid.T, rule recovery.Promise) []recovery.VerdictKind {
+	facts, err := multi.ReadExtents(t.Context(), m, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
 		t.Fatal(err)
 	}
-	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, promise).Managers[0]
-	kinds := make([]recovery.VerdictKind, w.current+1)
+	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers[0]
+	kinds := make([]recovery.VerdictKind, m.current+1)
 	for i, s := range manager.Inventory.Segments {
 		_, number, err := mq.ParseExtent(s.ID.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		at := mq.ExtentDistance(w.base, number)
+		index := mq.ExtentDistance(m.base, number)
 		switch kind := manager.Verdicts[i].Kind; {
-		case at >= 0 && at <= w.current:
-			kinds[at] = kind
+		case index >= 0 && index <= m.current:
+			kinds[index] = kind
 		case kind.Goes():
-			t.Fatalf("%s goes, which is no extent of the log", s.ID)
+			t.Fatalf("deleted %s, which is not an extent of the log", s.ID)
 		}
 	}
 	return kinds
 }
 
-// check holds verdicts against what really is, and gives how many go, and how many
-// may.
-func (w *extentWorld) check(t *rapid.T, verdicts []recovery.VerdictKind, promise recovery.Promise) (goes, most int) {
-	sound := w.sound(promise.Strategy) && (w.told || promise.TrustErrorLog)
-	if w.manages != "Manual" {
-		w.checkManaged(t, verdicts, sound)
+// check compares the verdicts with the model. It returns the numbers of deleted and
+// eligible extents.
+func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recovery.Promise) (deleted, eligible int) {
+	prunable := m.isPrunable(rule.Strategy) && (m.hasStatus || rule.TrustErrorLog)
+	if m.management != "Manual" {
+		m.checkManaged(t, verdicts, prunable)
 		return 0, 0
 	}
-	sound = sound && promise.Strategy != recovery.Aggressive
-	direct := w.direct(promise.Strategy)
-	if w.held >= 0 {
-		direct = min(direct, w.held)
+	prunable = prunable && rule.Strategy != recovery.Aggressive
+	onDisk := m.oldestOnDisk(rule.Strategy)
+	if m.held >= 0 {
+		onDisk = min(onDisk, m.held)
 	}
 	blocked := false
 	for i, kind := range verdicts {
-		_, odd := w.odd[i]
-		there := i >= w.first && !w.missing[i]
-		may := sound && there && i < direct && !blocked && w.linkMode(i) != "lrwxrwxrwx"
-		if odd && there && strings.Contains(w.odd[i], "root") {
-			may, blocked = false, blocked || i < direct
+		_, abnormal := m.abnormal[i]
+		exists := i >= m.first && !m.missing[i]
+		isEligible := prunable && exists && i < onDisk && !blocked && m.abnormalMode(i) != "lrwxrwxrwx"
+		if abnormal && exists && strings.Contains(m.abnormal[i], "root") {
+			isEligible, blocked = false, blocked || i < onDisk
 		}
-		if there && strings.HasPrefix(w.odd[i], "4096 ") && i < w.oldest() {
-			may = false // whose it is nobody knows
+		if exists && strings.HasPrefix(m.abnormal[i], "4096 ") && i < m.oldestNeeded() {
+			isEligible = false // a foreign file
 		}
-		if may {
-			most++
+		if isEligible {
+			eligible++
 		}
 		if !kind.Goes() {
 			continue
 		}
-		goes++
+		deleted++
 		switch {
-		case !may:
-			t.Fatalf("%s goes (%s): current %s, restart %s, media %s, oldest %s, %+v", w.name(i), kind, w.name(w.current), w.name(w.restart), w.name(w.media), w.name(w.oldest()), w)
-		case i >= w.oldest() && kind == recovery.Delete && !w.stored[i]:
-			t.Fatalf("%s goes without a copy, and a recovery needs it", w.name(i))
-		case promise.Unsaved == recovery.SaveUnsaved && kind == recovery.Delete && !w.stored[i]:
-			t.Fatalf("%s goes unsaved", w.name(i))
+		case !isEligible:
+			t.Fatalf("%s is deleted (%s): current %s, restart %s, media %s, oldest %s, %+v", m.name(i), kind, m.name(m.current), m.name(m.restart), m.name(m.media), m.name(m.oldestNeeded()), m)
+		case i >= m.oldestNeeded() && kind == recovery.Delete && !m.stored[i]:
+			t.Fatalf("%s is needed for recovery but deleted without a copy", m.name(i))
+		case rule.Unsaved == recovery.SaveUnsaved && kind == recovery.Delete && !m.stored[i]:
+			t.Fatalf("%s is deleted without being saved", m.name(i))
 		}
 	}
-	return goes, most
+	return deleted, eligible
 }
 
-// checkManaged holds verdicts against what really is where the queue manager
-// removes extents itself: none is deleted; those that wait to be reported are
-// archived, and all that only the site needs and that no store has: a data
-// backup, another queue manager that replays the log, a hold.
-func (w *extentWorld) checkManaged(t *rapid.T, verdicts []recovery.VerdictKind, sound bool) {
-	complete := w.current
-	if !w.told { // the error log does not tell which one is written, nor which wait
-		complete = w.restart
+// checkManaged checks the verdicts for a queue manager that removes extents itself. None
+// may be deleted. Extents must be archived if MQ is waiting for that, or if they have no
+// copy and a data backup, a replay or a hold needs them.
+func (m *logModel) checkManaged(t *rapid.T, verdicts []recovery.VerdictKind, prunable bool) {
+	complete := m.current
+	if !m.hasStatus { // the error log has neither CURRLOG nor ARCHLOG
+		complete = m.restart
 	}
-	from := func(i, of int) bool { return of >= 0 && i >= of }
+	atOrAfter := func(i, start int) bool { return start >= 0 && i >= start }
 	for i, kind := range verdicts {
-		bound := w.played >= 0 && i > w.played || from(i, w.held) // no word of it yet: once copied it is only kept
-		waits := w.told && from(i, w.waiting) && w.manages == "Archive" && i < w.current && !(bound && w.stored[i])
-		site := i < complete && !w.stored[i] && (from(i, w.noted) || bound)
-		want := sound && w.whole(i) && (waits || site)
+		retained := m.replayed >= 0 && i > m.replayed || atOrAfter(i, m.held) // copied, but not yet reported to MQ as archived
+		waits := m.hasStatus && atOrAfter(i, m.waiting) && m.management == "Archive" && i < m.current && !(retained && m.stored[i])
+		siteNeeds := i < complete && !m.stored[i] && (atOrAfter(i, m.backup) || retained)
+		want := prunable && m.isIntact(i) && (waits || siteNeeds)
 		if kind.Goes() || (kind == recovery.Archive) != want {
-			t.Fatalf("%s: %s, and it is to be archived: %t (waits %t, site %t): %+v", w.name(i), kind, want, waits, site, w)
+			t.Fatalf("%s: verdict %s, want archived: %t (waiting %t, site needs it %t): %+v", m.name(i), kind, want, waits, siteNeeds, m)
 		}
 	}
 }
 
-// spread makes draws, which favour small numbers, uniform (splitmix64).
+// spread makes rapid's draws, which favour small numbers, uniform (splitmix64).
 func spread(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -1,20 +1,22 @@
 package multi
 
 import (
+	"time"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// extentPoint is an extent that a source names.
+// extentPoint is the extent that a recovery point or CURRLOG refers to.
 type extentPoint struct {
-	known  bool
-	number int
-	source string // where a person can check it
-	logged bool   // only the error log tells it
+	known        bool
+	number       int
+	source       string // attribute or message it was read from
+	fromErrorLog bool   // read from the error log
 }
 
-// name gives the name of the extent; empty where none is known.
+// name returns the extent name, or "" if the point is unknown.
 func (p extentPoint) name() string {
 	if !p.known {
 		return ""
@@ -22,123 +24,121 @@ func (p extentPoint) name() string {
 	return mq.ExtentName(p.number)
 }
 
-// readPoints reads the recovery points: from DISPLAY QMSTATUS, and only where
-// the queue manager is not asked, or is of a level that does not tell them, from
-// the error log. A point that is blank, missing or torn is not known, and never
-// "nothing is needed" (reference, Multiplatforms, trap 8).
-func (g *extentGatherer) readPoints() {
-	g.current = g.pointOf("CURRLOG")
+// readPoints reads the recovery points from DISPLAY QMSTATUS. It falls back to the error
+// log only if the command was not run, not authorized, or does not report them in this MQ
+// version. A blank, missing or truncated point is unknown; it never means that no extent
+// is needed.
+func (g *gatherer) readPoints() {
+	g.current = g.statusPoint("CURRLOG")
 	switch {
-	case g.status.kind == statusDown, g.status.kind == statusUnread, g.status.kind == statusFailed:
-	case g.status.tellsPoints():
-		g.restart, g.media = g.pointOf("RECLOG"), g.pointOf("MEDIALOG")
-		g.openMissing("CURRLOG", g.current, finding.AttachedUnknown)
-		g.openMissing("RECLOG", g.restart, finding.MarkMissing)
-		g.openMissing("MEDIALOG", g.media, finding.MarkMissing)
-	case g.runs:
-		g.readLogged()
+	case g.status.kind == statusDown, g.status.kind == statusInvalid, g.status.kind == statusFailed:
+	case g.status.hasPoints():
+		g.restart, g.media = g.statusPoint("RECLOG"), g.statusPoint("MEDIALOG")
+		g.reportMissingPoint("CURRLOG", g.current, finding.AttachedUnknown)
+		g.reportMissingPoint("RECLOG", g.restart, finding.MarkMissing)
+		g.reportMissingPoint("MEDIALOG", g.media, finding.MarkMissing)
+	case g.isRunning:
+		g.readLoggedPoints()
 	}
-	g.checkAhead("RECLOG", &g.restart)
-	g.checkAhead("MEDIALOG", &g.media)
+	g.rejectIfAhead("RECLOG", &g.restart)
+	g.rejectIfAhead("MEDIALOG", &g.media)
 	log := &g.facts.Log
 	log.Current, log.Restart, log.Media = g.current.name(), g.restart.name(), g.media.name()
 }
 
-// pointOf reads one attribute of the first reading.
-func (g *extentGatherer) pointOf(name string) extentPoint {
-	value, _ := g.status.tells(name)
+// statusPoint parses one attribute of the first DISPLAY QMSTATUS.
+func (g *gatherer) statusPoint(name string) extentPoint {
+	value, _ := g.status.attribute(name)
 	if value == "" {
 		return extentPoint{}
 	}
 	kind, number, err := mq.ParseExtent(value)
 	if err != nil || kind != mq.LogExtent {
-		g.AddFinding(finding.MarkUnreadable, "%s(%s) of DISPLAY QMSTATUS is no name of a log extent", name, value)
+		g.AddFinding(finding.MarkUnreadable, "%s(%s) in DISPLAY QMSTATUS is not a log extent name", name, value)
 		return extentPoint{}
 	}
 	return extentPoint{known: true, number: number, source: name + mq.OfQueueManagerStatus}
 }
 
-// openMissing says that a point is not known that the queue manager should have
-// told.
-func (g *extentGatherer) openMissing(name string, p extentPoint, code finding.Code) {
-	value, told := g.status.tells(name)
+// reportMissingPoint adds a finding if an expected attribute is blank or absent.
+func (g *gatherer) reportMissingPoint(name string, p extentPoint, code finding.Code) {
+	value, reported := g.status.attribute(name)
 	switch {
-	case p.known || value != "": // a finding already, if it can't be read
-	case told:
-		g.AddFinding(code, "DISPLAY QMSTATUS leaves %s blank", name)
+	case p.known || value != "": // statusPoint has reported an invalid value
+	case reported:
+		g.AddFinding(code, "DISPLAY QMSTATUS reports a blank %s", name)
 	default:
-		g.AddFinding(code, "DISPLAY QMSTATUS does not show %s", name)
+		g.AddFinding(code, "DISPLAY QMSTATUS does not report %s", name)
 	}
 }
 
-// checkAhead refuses a point in an extent that is still to come.
-func (g *extentGatherer) checkAhead(name string, p *extentPoint) {
+// rejectIfAhead discards a point that is not clearly at or before the current extent.
+func (g *gatherer) rejectIfAhead(name string, p *extentPoint) {
 	if !p.known || !g.current.known {
 		return
 	}
-	if at := mq.ExtentDistance(g.current.number, p.number); at > 0 || at < -farBack {
-		g.AddFinding(finding.MarkUnreadable, "the point of %s (%s) can't lie in %s while %s is being written", p.source, name, p.name(), g.current.name())
+	if offset := mq.ExtentDistance(g.current.number, p.number); offset > 0 || offset < -maxOffsetBehind {
+		g.AddFinding(finding.MarkUnreadable, "the recovery point from %s (%s) cannot be in %s while the current extent is %s", p.source, name, p.name(), g.current.name())
 		*p = extentPoint{}
 	}
 }
 
-// extentNeed is a need with the distance of its extent from the current one.
+// extentNeed is a required range and the offset of its first extent.
 type extentNeed struct {
-	at int
+	offset int
 	recovery.Need
 }
 
-// need adds a need that begins at a distance.
-func (g *extentGatherer) need(kind recovery.NeedKind, at int, source string, logged bool) {
-	g.needs = append(g.needs, extentNeed{at, recovery.Need{
-		Kind: kind, From: positionAt(at), Name: mq.ExtentName(g.zero + at), Source: source, Logged: logged,
+func (g *gatherer) addNeed(kind recovery.NeedKind, offset int, source string, fromErrorLog bool) {
+	g.needs = append(g.needs, extentNeed{offset, recovery.Need{
+		Kind: kind, From: positionAt(offset), Name: mq.ExtentName(g.origin + offset), Source: source, Logged: fromErrorLog,
 	}})
 }
 
-// addPoints makes needs of the recovery points. One that is not known begins
-// where an earlier run saw it: points only move forward, so that shows what a
-// recovery may read; nothing goes by it, since that the point is not known is
-// critical.
-func (g *extentGatherer) addPoints() {
-	overtaken := g.seenAhead()
+// addPointNeeds adds the ranges that the recovery points require. An unknown point is
+// replaced by its last observation: points only move forward, so the range covers all
+// that a recovery can read. This never permits a deletion, because an unknown point is a
+// critical finding.
+func (g *gatherer) addPointNeeds() {
+	historyInvalid := g.historyIsAhead()
 	for _, p := range g.points() {
 		if p.known {
-			g.need(p.kind, g.distance(p.number), p.source, p.logged)
-		} else if s, number, ok := g.lastSeen(p.kind); ok && !overtaken {
-			g.need(p.kind, g.distance(number), "seen "+s.At.Format(rfc3339), false)
+			g.addNeed(p.kind, g.offsetOf(p.number), p.source, p.fromErrorLog)
+		} else if s, number, ok := g.lastSeen(p.kind); ok && !historyInvalid {
+			g.addNeed(p.kind, g.offsetOf(number), "seen "+s.At.Format(time.RFC3339), false)
 		}
 	}
 }
 
-// kindPoint is a recovery point with its kind.
-type kindPoint struct {
+type recoveryPoint struct {
 	kind recovery.NeedKind
 	extentPoint
 }
 
-// points gives the two recovery points.
-func (g *extentGatherer) points() []kindPoint {
-	return []kindPoint{{recovery.Restart, g.restart}, {recovery.Media, g.media}}
+// points returns the restart and media recovery points.
+func (g *gatherer) points() []recoveryPoint {
+	return []recoveryPoint{{recovery.Restart, g.restart}, {recovery.Media, g.media}}
 }
 
-// seenAhead finds out whether a point that only an earlier run tells lies ahead of
-// every extent on the system. Then the log was put back to an older state since,
-// and what it needs now none of those points tells: they are of a later one.
-func (g *extentGatherer) seenAhead() bool {
-	newest := g.zero
-	if !g.certain && len(g.listed) == 0 {
-		return false // nothing on the system speaks against them
+// historyIsAhead reports whether a point known only from an earlier run is ahead of every
+// extent on disk, and adds a finding if so. The log was then reverted to an older state,
+// and the earlier observations do not apply to it.
+func (g *gatherer) historyIsAhead() bool {
+	newest := g.origin
+	if !g.isCurrentKnown && len(g.listed) == 0 {
+		return false // no extent contradicts the history
 	}
 	found := false
 	for _, p := range g.points() {
 		s, number, ok := g.lastSeen(p.kind)
 		if ok && !p.known && mq.ExtentDistance(newest, number) > 0 {
-			g.AddFinding(finding.MarkWentBack, "a run saw the %s point in %s at %s, which lies ahead of every extent on the system (the newest is %s): the log was put back to an older state, and what it needs is not known", p.kind, s.Segment, s.At.Format(rfc3339), mq.ExtentName(newest))
+			g.AddFinding(finding.MarkWentBack, "an earlier run saw the %s recovery point in %s at %s, ahead of every extent on the system (the "+
+				"newest is %s): the log was reverted to an older state, and the extents it needs are unknown", p.kind, s.Segment, s.At.Format(time.RFC3339), mq.ExtentName(newest))
 			found = true
 		}
 	}
 	return found
 }
 
-// distance says how many extents after the current one a number lies.
-func (g *extentGatherer) distance(number int) int { return mq.ExtentDistance(g.zero, number) }
+// offsetOf returns the offset of an extent number from the current extent.
+func (g *gatherer) offsetOf(number int) int { return mq.ExtentDistance(g.origin, number) }

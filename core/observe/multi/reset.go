@@ -1,6 +1,7 @@
 package multi
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +13,110 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// resetJustDetected is the identity.recordedReset of a log whose reset this run detected.
+// It matches no existing copy.
+const resetJustDetected = "reset just detected"
+
+// maxOffsetAhead is how far ahead of the current extent a copy can be and still indicate
+// a reset. A copy further ahead was made before the numbers wrapped.
+const maxOffsetAhead = 1_000_000
+
+// detectReset determines when the log was last reset, including a reset that no run has
+// recorded yet.
+//
+// A queue manager reverted to an older state rewrites completed extents under the same
+// numbers, and nothing else about the log changes. The reset is therefore recorded, and
+// copies made before it are unusable. The manifests record it too, so that later copies
+// remain usable if the ledger is lost.
+func (g *gatherer) detectReset() {
+	last, _, ok := g.LastPutBack()
+	var since time.Time
+	if ok {
+		since = last.At
+	}
+	groups := groupCopies(g.Copies)
+	assumed := g.identity
+	assumed.qmid = cmp.Or(assumed.qmid, newestManager(groups))
+	if !g.isRunning {
+		// A stopped queue manager cannot report its QMID. Only a restore acts on
+		// the assumed one, because deletion is blocked.
+		g.identity = assumed
+	}
+	groups = slices.DeleteFunc(groups, func(group copyGroup) bool {
+		same, known := assumed.sameManager(group.identity)
+		return !same || !known && (group.logStart == "" || assumed.qmid != "")
+	})
+	for _, group := range groups {
+		if resetAt, _ := observe.ParseMoment(group.recordedReset); resetAt.After(since) {
+			since = resetAt
+		}
+	}
+	if !since.IsZero() {
+		g.identity.recordedReset = since.UTC().Format(time.RFC3339Nano)
+	}
+	groups = slices.DeleteFunc(groups, func(group copyGroup) bool { return group.recordedReset != g.identity.recordedReset })
+	g.findPastReset(groups)
+	g.findLogCreation(assumed.qmid)
+	switch {
+	case g.ReportPutBack():
+		g.facts.PutBack = true
+	case g.pointsWentBack() || g.copiesShowReset(groups):
+		g.facts.PutBack = true
+		g.identity.recordedReset = resetJustDetected
+	}
+}
+
+// pointsWentBack reports whether a recovery point is older than in an earlier run, and
+// adds a finding if so. Points only move forward within a log, so the queue manager was
+// reverted or re-created. All runs since the last reset are compared; otherwise a single
+// observation would clear the finding.
+func (g *gatherer) pointsWentBack() bool {
+	found := false
+	for _, p := range g.points() {
+		s, offset, ok := g.furthestSeen(p.kind)
+		if ok && p.known && g.offsetOf(p.number) < offset {
+			g.AddFinding(finding.MarkWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)", p.kind, s.Segment, s.At.Format(time.RFC3339), p.name(), p.source)
+			found = true
+		}
+	}
+	return found
+}
+
+// lastSeen returns the latest earlier observation of a recovery point of this log, and
+// its extent number.
+func (g *gatherer) lastSeen(kind recovery.NeedKind) (observe.Sighting, int, bool) {
+	for i := len(g.Seen) - 1; i >= 0; i-- {
+		s := g.Seen[i]
+		if s.Kind != kind || g.beforeReset(s.At) {
+			continue
+		}
+		_, number, err := mq.ParseExtent(s.Segment)
+		return s, number, err == nil
+	}
+	return observe.Sighting{}, 0, false
+}
+
+// furthestSeen returns the most advanced earlier observation of a recovery point of this
+// log, and its offset.
+func (g *gatherer) furthestSeen(kind recovery.NeedKind) (furthest observe.Sighting, offset int, ok bool) {
+	for _, s := range g.Seen {
+		_, number, err := mq.ParseExtent(s.Segment)
+		if s.Kind != kind || err != nil || g.beforeReset(s.At) {
+			continue
+		}
+		if d := g.offsetOf(number); !ok || d >= offset {
+			furthest, offset, ok = s, d, true
+		}
+	}
+	return furthest, offset, ok
+}
+
+// beforeReset reports whether a time is before the creation or the last reset of this
+// log.
+func (g *gatherer) beforeReset(at time.Time) bool {
+	return g.beforeLog(at) || g.BeforePutBack(at)
+}
+
 // logStart is the log record that LOGSTRDA, LOGSTRTI and LOGSTRL describe. Within
 // one log it moves forward at each restart. Zero fields are unknown.
 type logStart struct {
@@ -22,13 +127,13 @@ type logStart struct {
 // parseLogStart parses "2025-05-12 04:05:21 <0:0:78:51575>".
 func parseLogStart(text string) logStart {
 	var s logStart
-	words := strings.Fields(text)
-	if len(words) < 2 {
+	fields := strings.Fields(text)
+	if len(fields) < 2 {
 		return s
 	}
-	s.at = mq.StampOrZero(words[0] + " " + words[1])
+	s.at = mq.StampOrZero(fields[0] + " " + fields[1])
 	var a, b, c, d uint16
-	if _, err := fmt.Sscanf(strings.Trim(words[len(words)-1], "<>"), "%d:%d:%d:%d", &a, &b, &c, &d); err == nil {
+	if _, err := fmt.Sscanf(strings.Trim(fields[len(fields)-1], "<>"), "%d:%d:%d:%d", &a, &b, &c, &d); err == nil {
 		s.lsn = uint64(a)<<48 | uint64(b)<<32 | uint64(c)<<16 | uint64(d)
 	}
 	return s
@@ -52,7 +157,7 @@ const maxZoneDifference = 26 * time.Hour
 // findPastReset sets identity.inferredReset if the manifests span a reset that no run
 // recorded. Earlier versions of mqhk recorded none, because they treated every
 // restart as a new log. Copies made after such a reset must remain usable.
-func (g *extentGatherer) findPastReset(groups []copyGroup) {
+func (g *gatherer) findPastReset(groups []copyGroup) {
 	slices.SortStableFunc(groups, func(a, b copyGroup) int { return a.start.at.Compare(b.start.at.Time) })
 	digests := make(map[string]string)
 	conflicts := func(c recovery.Copy) bool {
@@ -76,22 +181,22 @@ func (g *extentGatherer) findPastReset(groups []copyGroup) {
 }
 
 // isAhead reports whether a copy is of an extent that this log has not completed.
-func (g *extentGatherer) isAhead(c recovery.Copy) bool {
-	_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopies
-	at := g.distance(number)
-	return g.certain && at >= 0 && at < farAhead
+func (g *gatherer) isAhead(c recovery.Copy) bool {
+	_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
+	offset := g.offsetOf(number)
+	return g.isCurrentKnown && offset >= 0 && offset < maxOffsetAhead
 }
 
 // copiesShowReset reports whether the log was reset after one of its copies was
 // made, and adds a finding if so.
-func (g *extentGatherer) copiesShowReset(groups []copyGroup) bool {
+func (g *gatherer) copiesShowReset(groups []copyGroup) bool {
 	start := parseLogStart(g.identity.logStart)
 	for _, group := range groups {
 		if group.predates(g.identity.inferredReset) {
 			continue
 		}
-		if at := slices.IndexFunc(group.copies, g.isAhead); at >= 0 {
-			c := group.copies[at]
+		if i := slices.IndexFunc(group.copies, g.isAhead); i >= 0 {
+			c := group.copies[i]
 			g.AddFinding(finding.MarkWentBack, "store %s has a copy of %s, which this log has not completed: the queue manager was cold-started or restored from a backup", c.Store, c.Segment)
 			return true
 		}
@@ -106,7 +211,7 @@ func (g *extentGatherer) copiesShowReset(groups []copyGroup) bool {
 
 // findLogCreation sets the time before which history and notes belong to an
 // earlier log. A time in the future is ignored: it would hide all history.
-func (g *extentGatherer) findLogCreation(qmid string) {
+func (g *gatherer) findLogCreation(qmid string) {
 	for _, at := range []mq.Stamp{observe.CreationTime(qmid), mq.StampOrZero(g.identity.inferredReset)} {
 		if at.After(g.created.Time) && !g.Observed.IsZero() && !g.WallTime(g.Observed).Before(at.Time) {
 			g.created = at
@@ -115,6 +220,6 @@ func (g *extentGatherer) findLogCreation(qmid string) {
 }
 
 // beforeLog reports whether a time is before the creation of this log.
-func (g *extentGatherer) beforeLog(at time.Time) bool {
+func (g *gatherer) beforeLog(at time.Time) bool {
 	return !g.created.IsZero() && g.WallTime(at).Before(g.created.Time)
 }

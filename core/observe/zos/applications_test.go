@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// connections are rows of DISPLAY CONN on z/OS: the queue manager itself, its
-// channel initiator, and those that are applications.
+// connections is a DISPLAY CONN response with the queue manager, its channel initiator
+// and some applications.
 const connections = `CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS 417
 CONN(C3E2D8D4C2D24040)
 EXTCONN(E3C2D8D4C2D24040)
@@ -38,11 +38,11 @@ END CONN DETAILS
 CSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION
 `
 
-const nobody = "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION\n"
+const noConnections = "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION\n"
 
-// withBackup reads a group of which QMBK takes the backups, and gives the questions
-// too.
-func withBackup(t *testing.T, text, backup string) (zos.Group, []string) {
+// readWithBackupMember reads the applications of the backup member. It also returns the
+// DISPLAY CONN queries that were sent.
+func readWithBackupMember(t *testing.T, text, backup string) (zos.Group, []string) {
 	t.Helper()
 	script, err := transcript.Parse("group.mqt", strings.NewReader(text), nil)
 	if err != nil {
@@ -50,32 +50,32 @@ func withBackup(t *testing.T, text, backup string) (zos.Group, []string) {
 	}
 	target := script.Targets()[0]
 	target.Backup = backup
-	asker := &listening{Asker: script.Player()}
-	g, err := zos.Read(t.Context(), asker, target, zos.Applications)
+	querier := &connRecorder{Asker: script.Player()}
+	g, err := zos.Read(t.Context(), querier, target, zos.Applications)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return g, asker.asked
+	return g, querier.queries
 }
 
-type listening struct {
+type connRecorder struct {
 	mq.Asker
-	asked []string
+	queries []string
 }
 
-func (l *listening) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+func (l *connRecorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if strings.Contains(q.Text, "CONN") {
-		l.asked = append(l.asked, q.QueueManager+": "+q.Text)
+		l.queries = append(l.queries, q.QueueManager+": "+q.Text)
 	}
 	return l.Asker.Ask(ctx, q)
 }
 
-// The member that takes the backups is asked who uses it; connections of the queue
-// manager itself are no applications. Not answered is not known, and never nobody.
+// Only the backup member is queried, and its own connections are not applications. A
+// missing response means unknown, not "no applications".
 func TestApplications(t *testing.T) {
 	users := []zos.Application{{Type: "BATCH", Name: "PAYROLL", Count: 2}, {Type: "CHINIT", Name: "QMBKCHIN", Channel: "APP.SVRCONN", Count: 1}}
-	const asked = ">>> MQSC QSG1: DISPLAY CONN\n"
-	to := func(body string) string {
+	const header = ">>> MQSC QSG1: DISPLAY CONN\n"
+	routed := func(body string) string {
 		return "CSQN137I !QMA1 CSQNDISP 'DISPLAY CONN' accepted for CMDSCOPE(QMBK), sent to 1\nCSQN121I !QMA1 CSQNRQST 'DISPLAY CONN' command responses from QMBK\n" + body +
 			"CSQN122I !QMA1 CSQNRQST 'DISPLAY CONN' command for CMDSCOPE(QMBK) normal completion\n"
 	}
@@ -84,20 +84,20 @@ func TestApplications(t *testing.T) {
 		known bool
 		want  []zos.Application
 	}{
-		"users":                   {asked + to(connections), true, users},
-		"asked of itself":         {">>> MQSC QMBK: DISPLAY CONN\n" + connections, true, users},
-		"nobody":                  {asked + to(nobody), true, nil},
-		"only the system":         {asked + to(connections[:strings.Index(connections, "CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS 419")]), true, nil},
-		"not answered":            {"", false, nil},
-		"it did not go there":     {asked + "CSQN132E !QMA1 CSQNDISP CMDSCOPE ERROR, QUEUE MANAGER QMBK INACTIVE\nCSQ9023E !QMA1 CSQNDISP ' DISPLAY CONN' ABNORMAL COMPLETION\n", false, nil},
-		"it failed":               {asked + to("CSQM090E !QMBK CSQMDRTC FAILURE REASON CODE X'00D44001'\nCSQ9023E !QMBK CSQMDRTC ' DIS CONN' ABNORMAL COMPLETION\n"), false, nil},
-		"another member's":        {asked + strings.ReplaceAll(connections, "!QMBK", "!QMA1"), false, nil},
-		"no type, an old release": {asked + to("CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D24042)\nAPPLTAG(CICSP01)\nEND CONN DETAILS\n"), true, []zos.Application{{Name: "CICSP01", Count: 1}}},
-		"a display that was cut":  {asked + to("CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D24040)\nAPPLTYPE(SYSTEM)\nEND CONN DETAILS\nCSQM298I !QMBK CSQMDRTC TOTAL MESSAGE LENGTH ALLOWED FOR CONSOLE EXCEEDED\n"), false, nil},
+		"users":                   {header + routed(connections), true, users},
+		"queried directly":        {">>> MQSC QMBK: DISPLAY CONN\n" + connections, true, users},
+		"no connections":          {header + routed(noConnections), true, nil},
+		"only the system":         {header + routed(connections[:strings.Index(connections, "CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS 419")]), true, nil},
+		"no response":             {"", false, nil},
+		"member inactive":         {header + "CSQN132E !QMA1 CSQNDISP CMDSCOPE ERROR, QUEUE MANAGER QMBK INACTIVE\nCSQ9023E !QMA1 CSQNDISP ' DISPLAY CONN' ABNORMAL COMPLETION\n", false, nil},
+		"command failed":          {header + routed("CSQM090E !QMBK CSQMDRTC FAILURE REASON CODE X'00D44001'\nCSQ9023E !QMBK CSQMDRTC ' DIS CONN' ABNORMAL COMPLETION\n"), false, nil},
+		"wrong member":            {header + strings.ReplaceAll(connections, "!QMBK", "!QMA1"), false, nil},
+		"no type, an old release": {header + routed("CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D24042)\nAPPLTAG(CICSP01)\nEND CONN DETAILS\n"), true, []zos.Application{{Name: "CICSP01", Count: 1}}},
+		"truncated output":        {header + routed("CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D24040)\nAPPLTYPE(SYSTEM)\nEND CONN DETAILS\nCSQM298I !QMBK CSQMDRTC TOTAL MESSAGE LENGTH ALLOWED FOR CONSOLE EXCEEDED\n"), false, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g, questions := withBackup(t, string(of(test.text)), "QMBK")
+			g, queries := readWithBackupMember(t, string(groupTranscript(test.text)), "QMBK")
 			m, _ := g.Member("QMBK")
 			if m.HasApplications != test.known {
 				t.Errorf("known %v, want %v", m.HasApplications, test.known)
@@ -106,19 +106,19 @@ func TestApplications(t *testing.T) {
 				t.Error(diff)
 			}
 			const question = "DISPLAY CONN(*) WHERE(APPLTYPE NE SYSTEM) TYPE(CONN) APPLTYPE APPLTAG CHANNEL"
-			if len(questions) == 0 || questions[0] != "QSG1: "+question+" CMDSCOPE(QMBK)" || slices.Contains(questions, "QMA1: "+question) {
-				t.Errorf("asked %q", questions)
+			if len(queries) == 0 || queries[0] != "QSG1: "+question+" CMDSCOPE(QMBK)" || slices.Contains(queries, "QMA1: "+question) {
+				t.Errorf("queries %q", queries)
 			}
 			for _, f := range g.Open {
 				if strings.Contains(f.Text, "DISPLAY CONN") {
-					t.Errorf("it is optional, and there is a finding: %+v", f)
+					t.Errorf("unexpected finding for optional data: %+v", f)
 				}
 			}
 		})
 	}
 	for _, backup := range []string{"", "QMX9"} {
-		if _, questions := withBackup(t, string(of(asked+connections)), backup); len(questions) > 0 {
-			t.Errorf("%q: asked %q", backup, questions)
+		if _, queries := readWithBackupMember(t, string(groupTranscript(header+connections)), backup); len(queries) > 0 {
+			t.Errorf("backup member %q: unexpected queries %q", backup, queries)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// BenchmarkRead reads the largest group that is asked for: 32 members, 63
-// structures, 90 days of history.
+// BenchmarkRead reads the largest supported group: 32 members, 63 structures and 90 days
+// of history.
 func BenchmarkRead(b *testing.B) {
 	text := zostest.Transcript(zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90, Archives: 500, LogSize: 32 << 10}), zostest.CommandServer)
 	script, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)

@@ -1,11 +1,10 @@
-// Package zos asks a queue-sharing group on z/OS for its facts: members,
-// coupling facility structures with their backups, and shared message data
-// sets.
+// Package zos observes a queue-sharing group on z/OS: its members, its coupling facility
+// structures and their backups, and its shared message data sets (SMDS).
 //
-// [Read] asks every question at most once, whoever needs its answer, and says
-// of what was not answered that it is not known. Nothing here decides: what may
-// go, and whether a recovery would work, plugins say from a [Group].
+// [Read] sends each query at most once and marks missing data as unknown. This package
+// makes no decisions: plugins use the resulting [Group] to plan deletions and to check
+// recoverability.
 //
-// Layouts come from the manuals and from published examples, and columns are
-// found by their headings; what a release prints otherwise is read as not known.
+// The parsed layouts come from IBM's manuals and published examples. Columns are located
+// by their headings, and unrecognized output is treated as unknown.
 package zos

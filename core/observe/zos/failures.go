@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// FailureFacts are the facts that [Group.Failures] uses.
+// FailureFacts selects the data that [Group.Failures] uses.
 const FailureFacts = Messages | Logs | Structures
 
 // recentFailure is the age at which an error message drops from warning to info.
@@ -35,7 +35,7 @@ func (g *Group) Failures() []finding.Finding {
 			newest[k] = i
 		}
 	}
-	found := g.fullLogFindings()
+	findings := g.fullLogFindings()
 	for _, k := range keys {
 		e := g.Log[newest[k]]
 		f := finding.About(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text)
@@ -45,9 +45,9 @@ func (g *Group) Failures() []finding.Finding {
 		case !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailure:
 			f.Severity = finding.Info
 		}
-		found = append(found, f)
+		findings = append(findings, f)
 	}
-	return found
+	return findings
 }
 
 // Follows reports whether g.Log[i] is known to be later than g.Log[j]. Without
@@ -115,7 +115,7 @@ func (g *Group) unresolved(i int) bool {
 // fullLogFindings reports members that, according to DISPLAY LOG, have no active
 // log to switch to. This works without a console log.
 func (g *Group) fullLogFindings() []finding.Finding {
-	var found []finding.Finding
+	var findings []finding.Finding
 	for _, m := range g.Members {
 		waiting, total := m.Log.ToOffload.Value, m.Log.Total.Value
 		// Each copy has one current data set, which may not be counted as waiting.
@@ -126,7 +126,7 @@ func (g *Group) fullLogFindings() []finding.Finding {
 		if waiting < total && slices.ContainsFunc(m.Log.Copies, func(c LogCopy) bool { return c.Full.Value < 100 }) {
 			f.Severity = finding.Warning
 		}
-		found = append(found, f)
+		findings = append(findings, f)
 	}
-	return found
+	return findings
 }

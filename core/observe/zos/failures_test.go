@@ -28,16 +28,16 @@ func editedExample(t *testing.T, wanted zos.Wanted, oldNew ...string) *zos.Group
 		}
 		text = strings.Replace(text, oldNew[i], oldNew[i+1], 1)
 	}
-	g := on(t, []byte(text), wanted)
+	g := readGroup(t, []byte(text), wanted)
 	return &g
 }
 
 func summarize(findings []finding.Finding) string {
-	var parts []string
+	var match []string
 	for _, f := range findings {
-		parts = append(parts, fmt.Sprintf("%s %s", f.Severity, f.Code))
+		match = append(match, fmt.Sprintf("%s %s", f.Severity, f.Code))
 	}
-	return strings.Join(parts, ", ")
+	return strings.Join(match, ", ")
 }
 
 func TestWrappedMessages(t *testing.T) {
@@ -54,7 +54,7 @@ func TestWrappedMessages(t *testing.T) {
 	} {
 		for i := 1; i < len(words); i++ {
 			log := fmt.Sprintf(layout, "CSQE158E "+strings.Join(words[:i], " "), strings.Join(words[i:], " "))
-			g := on(t, of(">>> SYSLOG QMA1\n"+jobLogDate+log+"\n"), zos.Messages)
+			g := readGroup(t, groupTranscript(">>> SYSLOG QMA1\n"+jobLogDate+log+"\n"), zos.Messages)
 			if len(g.Log) != 1 || g.Log[0].Text != want || g.Log[0].When() != "at 2026-05-28 01:59:00" {
 				t.Errorf("%s, wrapped after word %d: %+v", name, i, g.Log)
 			}

@@ -11,22 +11,21 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// parrot answers every question with the same, and counts how often each was
-// put.
-type parrot struct {
+// constantQuerier returns the same response to every query and counts the calls.
+type constantQuerier struct {
 	body  []byte
-	asked map[mq.Question]int
+	calls map[mq.Question]int
 }
 
-func (p *parrot) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
-	p.asked[q]++
+func (p *constantQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	p.calls[q]++
 	return mq.Answer{Body: p.body, At: zostest.Now}, nil
 }
 
-var fuzzed = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMA2", "QMBK"}}
+var fuzzTarget = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMA2", "QMBK"}}
 
-// Whatever a group answers is read without a panic; each question is put once;
-// every question is a display; and every data set has a structure and an owner.
+// FuzzRead checks that no response causes a panic, a repeated query, a query other than a
+// display, or a data set without a structure and owner.
 func FuzzRead(f *testing.F) {
 	for _, layout := range zostest.Layouts() {
 		text := string(zostest.Transcript(zostest.Group(zostest.Size{Members: 3, Structures: 2, Days: 1, Archives: 2}), layout))
@@ -39,14 +38,14 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add([]byte(syslog))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		p := &parrot{body, map[mq.Question]int{}}
-		g, err := zos.Read(t.Context(), p, fuzzed, zos.Everything)
+		p := &constantQuerier{body, map[mq.Question]int{}}
+		g, err := zos.Read(t.Context(), p, fuzzTarget, zos.Everything)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for q, n := range p.asked {
+		for q, n := range p.calls {
 			if n > 1 {
-				t.Errorf("%s was asked %d times", q, n)
+				t.Errorf("%s was sent %d times", q, n)
 			}
 			if class, _, err := classify.Classify(q.Language, q.Text); class != classify.Display {
 				t.Errorf("%s is %s: %v", q, class, err)

@@ -11,9 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// The members and their states, in the published layout: rules of dashes above the
-// headings and below the rows, capitals, any width of the columns, and the block of
-// obsolete messages that OBSMSGS(YES) adds (reference 1.10).
+// DISPLAY GROUP must parse with or without separator lines, in either case, and with the
+// extra report that OBSMSGS(YES) adds.
 func TestGroupLayouts(t *testing.T) {
 	const published = `CSQ5100I M60A DISPLAY GROUP REPORT ...
 CSQ5102I M60A QUEUE MANAGERS IN GROUP QSG1
@@ -37,11 +36,11 @@ END OF QUEUE MANAGERS REPORT
 		"obsolete messages": published + obsolete,
 		"connect ids":       strings.NewReplacer("REPORT ...", "REPORT ... 417", "GROUP QSG1", "GROUP QSG1 418").Replace(published),
 		"command server":    "CSQN205I   COUNT=      14, RETURN=00000000, REASON=00000000\n" + published + "CSQ9022I M60A CSQ5DISP ' DISPLAY GROUP' NORMAL COMPLETION\n",
-		"the command":       "M60A DIS GROUP OBSMSGS(YES)\n" + published,
+		"echoed command":    "M60A DIS GROUP OBSMSGS(YES)\n" + published,
 		"padded name":       strings.Replace(published, "GROUP QSG1", "GROUP QSG1 ", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := on(t, []byte(">>> QSG QSG1 zos\n>>> MQSC QSG1: DISPLAY GROUP\n"+body), zos.Structures)
+			g := readGroup(t, []byte(">>> QSG QSG1 zos\n>>> MQSC QSG1: DISPLAY GROUP\n"+body), zos.Structures)
 			var got []string
 			for _, m := range g.Members {
 				got = append(got, fmt.Sprintf("%s %d %s %s %s %s", m.Name, m.Number.Value, m.Prefix, m.Status, m.Version, m.DB2Connection))
@@ -53,36 +52,35 @@ END OF QUEUE MANAGERS REPORT
 	}
 }
 
-// Every state that the manual has comes through as it is printed, also in small
-// letters; a word that is none is not made one (reference 1.3 and 1.5).
-func TestStateWords(t *testing.T) {
-	ask := func(kind, attributes string) []byte {
-		return of(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(" + kind + ")\nCSQM201I !QMA1 CSQMDRTC DIS CFSTATUS DETAILS\nCFSTATUS(APPSTR1)\nTYPE(" + kind + ")\n" + attributes + "\nEND CFSTATUS DETAILS\n")
+// Every documented status must parse, regardless of case and padding.
+func TestStatusValues(t *testing.T) {
+	withStatus := func(kind, attributes string) []byte {
+		return groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(" + kind + ")\nCSQM201I !QMA1 CSQMDRTC DIS CFSTATUS DETAILS\nCFSTATUS(APPSTR1)\nTYPE(" + kind + ")\n" + attributes + "\nEND CFSTATUS DETAILS\n")
 	}
-	of := func(g zos.Group) zos.Structure { s, _ := g.Structure("APPSTR1"); return *s }
-	for kind, words := range map[string]string{
+	structure := func(g zos.Group) zos.Structure { s, _ := g.Structure("APPSTR1"); return *s }
+	for kind, statuses := range map[string]string{
 		"SUMMARY": "ACTIVE FAILED NOTFOUND INBACKUP INRECOVER UNKNOWN",
 		"BACKUP":  "ACTIVE FAILED NONE INBACKUP INRECOVER UNKNOWN",
 		"CONNECT": "ACTIVE FAILED NONE UNKNOWN",
 		"SMDS":    "NOTFOUND NEW EMPTY ACTIVE FAILED INRECOVER RECOVERED",
 	} {
-		for _, word := range strings.Fields(words) {
-			for _, printed := range []string{word, strings.ToLower(word), " " + word + " "} {
+		for _, status := range strings.Fields(statuses) {
+			for _, printed := range []string{status, strings.ToLower(status), " " + status + " "} {
 				var got zos.Status
 				switch kind {
 				case "SUMMARY":
-					got = of(on(t, ask(kind, "STATUS("+printed+")"), zos.Structures)).Status
+					got = structure(readGroup(t, withStatus(kind, "STATUS("+printed+")"), zos.Structures)).Status
 				case "BACKUP":
-					got = of(on(t, ask(kind, "STATUS("+printed+")"), zos.Backups)).Backup.Status
+					got = structure(readGroup(t, withStatus(kind, "STATUS("+printed+")"), zos.Backups)).Backup.Status
 				case "CONNECT":
-					got = of(on(t, ask(kind, "QMNAME(QMA1)\nSTATUS("+printed+")"), zos.Connections)).Connections[0].Status
+					got = structure(readGroup(t, withStatus(kind, "QMNAME(QMA1)\nSTATUS("+printed+")"), zos.Connections)).Connections[0].Status
 				case "SMDS":
-					g := on(t, ask(kind, "SMDS(QMA1)\nSTATUS("+printed+")"), zos.DataSets)
+					g := readGroup(t, withStatus(kind, "SMDS(QMA1)\nSTATUS("+printed+")"), zos.DataSets)
 					if d, ok := g.DataSet("APPSTR1", "QMA1"); ok {
 						got = d.Status
 					}
 				}
-				if string(got) != word {
+				if string(got) != status {
 					t.Errorf("%s: STATUS(%s) is %q", kind, printed, got)
 				}
 			}
@@ -90,22 +88,22 @@ func TestStateWords(t *testing.T) {
 	}
 }
 
-// A display that could not look says nothing of what there is: neither that there is
-// no structure, nor what one has (CSQM294I, CSQM295I, CSQM298I; reference 0).
-func TestDisplayThatFailed(t *testing.T) {
+// A failed display (CSQM294I, CSQM295I) must cause a finding instead of looking like an
+// empty result.
+func TestFailedDisplay(t *testing.T) {
 	const done = "CSQ9023E !QMA1 CSQMDRTC ' DIS CFSTATUS' ABNORMAL COMPLETION\n"
 	for name, body := range map[string]string{
 		"Db2":    "CSQM294I !QMA1 CSQMDRTC CANNOT GET INFORMATION FROM DB2\n" + done,
 		"CF":     "CSQM295I !QMA1 CSQMDRTC UNEXPECTED ERROR DURING DISPLAY\n" + done,
 		"server": "CSQN205I   COUNT=       2, RETURN=0000000C, REASON=00000008\n" + done,
 	} {
-		g := on(t, of(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"+body), zos.Backups)
-		if len(g.Structures) > 0 || !hasCode(g, finding.FactsUnreadable, "ended abnormally") {
+		g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"+body), zos.Backups)
+		if len(g.Structures) > 0 || !hasFinding(g, finding.FactsUnreadable, "ended abnormally") {
 			t.Errorf("%s: %v %v", name, g.Structures, g.Open)
 		}
 	}
-	// None is an answer.
-	g := on(t, of(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCSQM297I !QMA1 CSQMDRTC NO CFSTATUS FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"), zos.Backups)
+	// An empty result is a valid response.
+	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCSQM297I !QMA1 CSQMDRTC NO CFSTATUS FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"), zos.Backups)
 	for _, f := range g.Open {
 		if strings.Contains(f.Text, "TYPE(BACKUP)") {
 			t.Errorf("%+v", f)
@@ -113,27 +111,25 @@ func TestDisplayThatFailed(t *testing.T) {
 	}
 }
 
-// The command that a console shows above its answer is no object of the answer.
-func TestCommandIsNoObject(t *testing.T) {
+func TestEchoedCommandIsIgnored(t *testing.T) {
 	for command, body := range map[string]string{
 		"CFSTATUS(*) TYPE(BACKUP) WHERE(BKUPSIZE LT 4)": "CFSTATUS(APPSTR1)\nTYPE(BACKUP)\nSTATUS(ACTIVE)",
 		"CFSTATUS(APP*) TYPE(BACKUP)":                   "CFSTATUS(APPSTR1)\nTYPE(BACKUP)\nSTATUS(ACTIVE)",
 	} {
-		g := on(t, of(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n!QMA1 DIS "+command+"\nCSQM201I !QMA1 CSQMDRTC DIS CFSTATUS DETAILS 284\n"+body+"\nEND CFSTATUS DETAILS\n"), zos.Backups)
+		g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n!QMA1 DIS "+command+"\nCSQM201I !QMA1 CSQMDRTC DIS CFSTATUS DETAILS 284\n"+body+"\nEND CFSTATUS DETAILS\n"), zos.Backups)
 		if len(g.Structures) != 1 || g.Structures[0].Name != "APPSTR1" || g.Structures[0].Backup.Status != zos.Active {
 			t.Errorf("%s: %+v", command, g.Structures)
 		}
 	}
-	g := on(t, of(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QSG1: DISPLAY SMDS\n!QMA1 DIS SMDS(*) CFSTRUCT(APPSTR1) ALL\n"+
+	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QSG1: DISPLAY SMDS\n!QMA1 DIS SMDS(*) CFSTRUCT(APPSTR1) ALL\n"+
 		"CSQM201I !QMA1 CSQMDRTC DIS SMDS DETAILS\nSMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)\nEND SMDS DETAILS\n"), zos.DataSets)
 	if len(g.DataSets) != 1 || g.DataSets[0].Owner != "QMA1" {
 		t.Errorf("%+v", g.DataSets)
 	}
 }
 
-// What RECOVER and BACKUP write to the log, as the manual shows it: a message that
-// wraps in the middle of a range, one without a csect, one that is highlighted, one
-// that waits for a reply, one with a connect id (reference 0, 1.1, 1.2; trap 31).
+// The messages are those that the manual shows for RECOVER and BACKUP. They include a
+// wrapped message, a highlighted one, a prompt, and one with a connect ID.
 func TestMessageLayouts(t *testing.T) {
 	const log = `>>> SYSLOG QMA1
 N 4000000 SYSA     2026148 04:00:00.00 STC00123 00000090  CSQE104I !QMA1 CSQERCFS RECOVER task initiated for structure APP3
@@ -150,8 +146,8 @@ N 4000000 SYSA     2026148 04:05:00.10 STC00123 00000090  CSQE158E !QMA1 CSQERCF
 N 4000000 SYSA     2026148 04:06:00.00 STC00123 00000090  CSQJ110E !QMA1 LAST COPY1 ACTIVE LOG DATA SET IS 15 PERCENT FULL
 N 4000000 SYSA     2026148 04:07:00.00 STC00123 00000090  CSQE217I !QMA1 CSQEDSS2 EXPANSION OF SMDS(QMA1) CFSTRUCT(APP3) DATA SET MQP.QMA1.APP3.SMDS WAS SUCCESSFUL, 180 PAGES ADDED, TOTAL PAGES 1980
 `
-	type told struct{ ID, Structure, Name, Value string }
-	want := []told{
+	type parsedEvent struct{ ID, Structure, Name, Value string }
+	want := []parsedEvent{
 		{"CSQE104I", "APP3", "", ""},
 		{"CSQE132I", "", "LRSN", "CC56DC368924"},
 		{"CSQE130I", "APP3", "RBA", "000EF5E8E4DC"},
@@ -164,15 +160,15 @@ N 4000000 SYSA     2026148 04:07:00.00 STC00123 00000090  CSQE217I !QMA1 CSQEDSS
 		{"CSQJ110E", "", "PERCENT", "15"},
 		{"CSQE217I", "APP3", "TOTAL", "1980"},
 	}
-	for name, text := range map[string]string{"as it is": log, "capitals": strings.ToUpper(log)} {
-		g := on(t, of(text), zos.Messages)
-		var got []told
+	for name, text := range map[string]string{"mixed case": log, "capitals": strings.ToUpper(log)} {
+		g := readGroup(t, groupTranscript(text), zos.Messages)
+		var got []parsedEvent
 		for i, e := range g.Log {
-			found := told{ID: e.ID, Structure: e.Structure}
+			event := parsedEvent{ID: e.ID, Structure: e.Structure}
 			if i < len(want) && want[i].Name != "" {
-				found.Name, found.Value = want[i].Name, e.Values[want[i].Name]
+				event.Name, event.Value = want[i].Name, e.Values[want[i].Name]
 			}
-			got = append(got, found)
+			got = append(got, event)
 			if e.At.IsZero() || strings.Contains(e.Text, "214") {
 				t.Errorf("%s: %s %q", name, e.At, e.Text)
 			}
@@ -183,8 +179,8 @@ N 4000000 SYSA     2026148 04:07:00.00 STC00123 00000090  CSQE217I !QMA1 CSQEDSS
 	}
 }
 
-// The reports on logs and their use, as the manual shows them, of 12 and of 16
-// digits, in capitals, and with the marks of the manual (reference 1.6 and 1.8).
+// The manual's DISPLAY USAGE and DISPLAY LOG reports must parse with 12- and 16-digit
+// positions, in upper case, and with connect IDs.
 func TestReportLayouts(t *testing.T) {
 	const usage = `CSQI070I +QMA1 Data set usage ...
 Data set  RBA/LRSN          DSName
@@ -219,7 +215,7 @@ Full logs to offload - 0 of 8
 	wide := strings.NewReplacer("000000056000", "0000000000056000", "000000052000", "0000000000052000", "000000050000", "0000000000050000", "00000004A000", "000000000004A000",
 		"000000012000", "0000000000012000", "000000012390", "0000000000012390", "B7133C7222C5", "00B7133C7222C500")
 	for name, text := range map[string]string{"12 digits": usage + logs, "16 digits": wide.Replace(usage + logs), "capitals": strings.ToUpper(usage + logs), "connect ids": strings.ReplaceAll(usage+logs, " ...\n", " ... 312\n")} {
-		g := on(t, of(">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n"+text[:strings.Index(text, "CSQJ322I")]+">>> MQSC QMA1: DISPLAY LOG\n"+text[strings.Index(text, "CSQJ322I"):]), zos.Usage|zos.Logs)
+		g := readGroup(t, groupTranscript(">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n"+text[:strings.Index(text, "CSQJ322I")]+">>> MQSC QMA1: DISPLAY LOG\n"+text[strings.Index(text, "CSQJ322I"):]), zos.Usage|zos.Logs)
 		m, _ := g.Member("QMA1")
 		u, l := m.Usage, m.Log
 		if !u.Known || u.Restart.Value() != 0x50000 || !u.HasOffline || u.RestartOffline.Value() != 0x4A000 || u.Unit.From.Value() != 0x56000 || u.PageSets.From.Value() != 0x52000 {
@@ -235,8 +231,8 @@ Full logs to offload - 0 of 8
 	}
 }
 
-// The use of data sets as the manual prints it, with the underscores of its sample,
-// and numbers that are none: what can't be read is not known (reference 1.6).
+// The manual's DISPLAY USAGE TYPE(SMDS) report must parse with and without the
+// underscores of its sample.
 func TestUsageLayouts(t *testing.T) {
 	const report = `CSQE280I +QMA1 SMDS usage ...
 Application  Offloaded  Total  Total data  Used data  Used
@@ -251,10 +247,10 @@ End of SMDS buffer usage report
 `
 	want := zos.SpaceUsage{Known: true, Messages: zos.Of(1523), Total: zos.Of(200), Data: zos.Of(198), Used: zos.Of(150), Part: zos.Of(75)}
 	for name, text := range map[string]string{
-		"the manual's": report, "no underscore": strings.ReplaceAll(report, "_APPSTR1", " APPSTR1"), "capitals": strings.ToUpper(report),
+		"published": report, "no underscore": strings.ReplaceAll(report, "_APPSTR1", " APPSTR1"), "capitals": strings.ToUpper(report),
 		"connect id": strings.ReplaceAll(report, "usage ...", "usage ... 417"),
 	} {
-		g := on(t, of(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n"+text), zos.DataSets)
+		g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n"+text), zos.DataSets)
 		d, ok := g.DataSet("APPSTR1", "QMA1")
 		if !ok {
 			t.Errorf("%s: no data set; %v", name, g.Open)
@@ -267,8 +263,8 @@ End of SMDS buffer usage report
 			t.Errorf("%s: %+v", name, d.Buffers)
 		}
 	}
-	// A structure without a data set of this member is not 0 per cent full.
-	g := on(t, of(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\nCSQE280I +QMA1 SMDS usage ...\nEnd of SMDS usage report\n"), zos.DataSets)
+	// If the member has no data set, its usage is unknown, not 0 percent.
+	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\nCSQE280I +QMA1 SMDS usage ...\nEnd of SMDS usage report\n"), zos.DataSets)
 	if d, ok := g.DataSet("APPSTR1", "QMA1"); ok && (d.Usage.Known || d.Usage.Part.Known) {
 		t.Errorf("%+v", d.Usage)
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// Messages as a log has them: several members on one image, lines that were too
-// long, other programs in between (cases 38 and 49).
+// syslog has messages from several members on one image, wrapped lines, and output of
+// other programs.
 const syslog = `>>> SYSLOG QMA1
 N 4000000 SYSA     2026148 01:00:01.10 STC00123 00000090  CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=000000529193
 N 4000000 SYSA     26148 01:00:02.10 STC00123 00000090  CSQE121I !QMBK CSQELBK1 Backup of structure APPSTR1 completed at RBA=00000089C1E1, size 3 MB
@@ -30,7 +30,7 @@ N 4000000 SYSA     26148 01:14:00.00 STC00120 00000090  CSQJ002I !QMA1 END OF AC
 
 func TestMessages(t *testing.T) {
 	text := syslog + strings.Replace(syslog, "SYSLOG QMA1", "SYSLOG QMBK", 1)
-	g := on(t, of(text), zos.Messages)
+	g := readGroup(t, groupTranscript(text), zos.Messages)
 	type event struct{ Member, ID, At, Structure, Owner, DataSet, Value string }
 	want := []event{
 		{"QMBK", "CSQE120I", "01:00:01.100", "APPSTR1", "", "", "RBA=000000529193"},
@@ -63,50 +63,50 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// Prints and answers that are of something else, or not whole, are none.
-func TestNotThisGroup(t *testing.T) {
+// Responses that are incomplete, invalid or from another group must cause a finding.
+func TestInvalidResponses(t *testing.T) {
 	tests := map[string]struct {
 		blocks string
 		wanted zos.Wanted
 		text   string
 	}{
-		"another group":    {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "of the group QSG6"},
-		"no report":        {">>> MQSC QSG1: DISPLAY GROUP\nCSQ9022I M60A ' DISPLAY GROUP' NORMAL COMPLETION\n", zos.Structures, "CSQ5102I"},
-		"a torn answer":    {">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCFSTATUS(A) LOGS( QMA1,\n", zos.Backups, "1:13: a value is not closed"},
-		"sets are missing": {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCSQN205I   COUNT=       1, RETURN=00000000, REASON=00000004\n", zos.Structures, "not whole"},
-		"a torn BSDS":      {">>> JOB QMA1: CSQJU004\n LOG MAP OF THE BSDS\n", zos.BSDS, "JOB QMA1: CSQJU004"},
-		"a torn listing":   {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(A) OFFLOAD(SMDS) DSGROUP('M.*.S')\n>>> MQSC QSG1: DISPLAY SMDS\nSMDS(QMA1) CFSTRUCT(A)\n>>> IDCAMS QSG1: LISTCAT\nCLUSTER ------- M.QMA1.S\n", zos.Catalog, "LISTCAT"},
-		"no columns":       {">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nA,B\n1,2\n", zos.Repository, "none of the columns"},
-		"a note's time":    {">>> NOTE QMA1\nID,AT,KIND\n1,yesterday,pageset-backup\n", zos.Notes, "no time with an offset"},
-		"history":          {">>> HISTORY QSG1\nAT,KIND\n2026-05-28T02:00:00Z,smds-used\n", zos.History, "SEGMENT are missing"},
+		"another group":      {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "from group QSG6"},
+		"no report":          {">>> MQSC QSG1: DISPLAY GROUP\nCSQ9022I M60A ' DISPLAY GROUP' NORMAL COMPLETION\n", zos.Structures, "CSQ5102I"},
+		"truncated response": {">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCFSTATUS(A) LOGS( QMA1,\n", zos.Backups, "1:13: a value is not closed"},
+		"sets are missing":   {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCSQN205I   COUNT=       1, RETURN=00000000, REASON=00000004\n", zos.Structures, "is incomplete"},
+		"truncated BSDS":     {">>> JOB QMA1: CSQJU004\n LOG MAP OF THE BSDS\n", zos.BSDS, "JOB QMA1: CSQJU004"},
+		"truncated listing":  {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(A) OFFLOAD(SMDS) DSGROUP('M.*.S')\n>>> MQSC QSG1: DISPLAY SMDS\nSMDS(QMA1) CFSTRUCT(A)\n>>> IDCAMS QSG1: LISTCAT\nCLUSTER ------- M.QMA1.S\n", zos.Catalog, "LISTCAT"},
+		"no columns":         {">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nA,B\n1,2\n", zos.Repository, "none of the columns"},
+		"a note's time":      {">>> NOTE QMA1\nID,AT,KIND\n1,yesterday,pageset-backup\n", zos.Notes, "not a time with a UTC offset"},
+		"history":            {">>> HISTORY QSG1\nAT,KIND\n2026-05-28T02:00:00Z,smds-used\n", zos.History, "SEGMENT are missing"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g := on(t, of(test.blocks), test.wanted)
-			if !hasCode(g, finding.FactsUnreadable, test.text) {
+			g := readGroup(t, groupTranscript(test.blocks), test.wanted)
+			if !hasFinding(g, finding.FactsUnreadable, test.text) {
 				t.Errorf("no finding with %q: %v", test.text, g.Open)
 			}
 		})
 	}
 }
 
-// The example shows what its comment says.
+// The example transcript must match the description in its header.
 func TestExample(t *testing.T) {
 	text, err := os.ReadFile("../../../examples/qsg1.mqt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := on(t, text, zos.Everything)
+	g := readGroup(t, text, zos.Everything)
 	for _, f := range g.Open {
 		t.Errorf("%s: %s", f.Code, f.Text)
 	}
-	var plain []string
+	var backedUp []string
 	for _, s := range g.Structures {
-		if can, known := s.Recoverable(); can && known && s.Backup.Taken() && s.Backup.QueueManager == "QMBK" && len(s.Backup.Logs) == len(g.Members) {
-			plain = append(plain, s.Name)
+		if recoverable, known := s.Recoverable(); recoverable && known && s.Backup.Taken() && s.Backup.QueueManager == "QMBK" && len(s.Backup.Logs) == len(g.Members) {
+			backedUp = append(backedUp, s.Name)
 		}
 	}
-	if got := strings.Join(plain, " "); got != "APPSTR1 CSQSYSAPPL" || len(g.Structures) != 4 {
+	if got := strings.Join(backedUp, " "); got != "APPSTR1 CSQSYSAPPL" || len(g.Structures) != 4 {
 		t.Errorf("backed up: %s of %d structures", got, len(g.Structures))
 	}
 	d, _ := g.DataSet("APPSTR1", "QMA1")

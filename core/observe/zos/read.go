@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,16 +16,17 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Read asks for the wanted facts of a group. Commands are put to the group by
-// its own name, so that any member that runs answers; a member itself is asked
-// only for what the group's answer lacks of it. A stand-alone queue manager is read as
-// a group of one. Read fails only if the target is not on z/OS or the context ends;
-// other problems are reported in Group.Open.
-func Read(ctx context.Context, asker mq.Asker, target mq.Target, wanted Wanted) (Group, error) {
+// Read observes the wanted kinds of data of a group. Commands are addressed to the group,
+// so that any running member can respond; a member is queried directly only if the
+// group's response lacks its data. A stand-alone queue manager is read as a group of one.
+//
+// Read fails only if the target is not on z/OS or ctx is done. Other problems are
+// reported in Group.Open.
+func Read(ctx context.Context, querier mq.Asker, target mq.Target, wanted Wanted) (Group, error) {
 	if target.Platform != mq.ZOS {
 		return Group{}, fmt.Errorf("target %s is not on z/OS", target)
 	}
-	r := newReader(ctx, asker, target)
+	r := newReader(ctx, querier, target)
 	readMembers := r.readMembers
 	if !target.Group {
 		readMembers = r.readStandalone
@@ -53,7 +55,7 @@ func Read(ctx context.Context, asker mq.Asker, target mq.Target, wanted Wanted) 
 		{Allocations, r.readAllocations},
 		{Messages, r.readMessages},
 		{Notes, r.readNotes},
-		{Holds, r.readHolds}, // behind what says when the group was observed
+		{Holds, r.readHolds}, // after the steps that set the observation time
 		{History, r.readHistory},
 	}
 	readMembers()
@@ -65,66 +67,62 @@ func Read(ctx context.Context, asker mq.Asker, target mq.Target, wanted Wanted) 
 	if err := ctx.Err(); err != nil {
 		return Group{}, fmt.Errorf("reading the group %s: %w", target.Name, err)
 	}
-	return r.done(), nil
+	return r.finish(), nil
 }
 
-// reader is what the reading of a group has: whom it asks, and what it has
-// learned so far.
+// reader holds the state of one call to Read.
 type reader struct {
 	ctx      context.Context
-	asker    mq.Asker
+	querier  mq.Asker
 	target   mq.Target
-	zone     *time.Location // nil: not known
+	zone     *time.Location // nil if unknown
 	observed time.Time
 
-	group      Group
-	members    map[string]*Member
-	prefixes   map[string]string // of commands, to the member
-	structures map[string]*Structure
-	dataSets   map[owned]*DataSet
-	defined    bool // DISPLAY CFSTRUCT was answered
+	group          Group
+	members        map[string]*Member
+	prefixes       map[string]string // command prefix to member name
+	structures     map[string]*Structure
+	dataSets       map[dataSetKey]*DataSet
+	hasDefinitions bool // DISPLAY CFSTRUCT got a response
 
-	unheardOf map[mq.Question]error   // the questions that had no answer
-	parsed    map[string]parsedAnswer // the last MQSC answer by who gave it: it may be that to many questions
-	listed    parsedListing           // the last of LISTCAT likewise, of whomever: they are large
-	words     map[string]string       // values that were printed: most come again and again
+	failedQueries map[mq.Question]error     // queries that failed, to avoid repeating them
+	mqscCache     map[string]cachedResponse // last MQSC response by queue manager; one may serve many queries
+	listingCache  cachedListing             // last LISTCAT response; only one is kept because they are large
+	interned      map[string]string         // see intern
 }
 
-// owned is what tells shared message data sets apart (case 50).
-type owned struct{ structure, owner string }
+type dataSetKey struct{ structure, owner string }
 
-// parsedAnswer is an MQSC answer and what it says.
-type parsedAnswer struct {
-	body     []byte
-	answered *mqsc.Answered
-}
-
-// parsedListing is what LISTCAT printed and what it says.
-type parsedListing struct {
-	by      string
+type cachedResponse struct {
 	body    []byte
-	listing *idcams.Listing
+	replies *mqsc.Answered
 }
 
-func newReader(ctx context.Context, asker mq.Asker, target mq.Target) *reader {
+type cachedListing struct {
+	queueManager string
+	body         []byte
+	listing      *idcams.Listing
+}
+
+func newReader(ctx context.Context, querier mq.Asker, target mq.Target) *reader {
 	r := &reader{
-		ctx: ctx, asker: asker, target: target, group: Group{Name: target.Name, Admin: Structure{Name: AdminStructure}},
-		members: map[string]*Member{}, prefixes: map[string]string{}, structures: map[string]*Structure{}, dataSets: map[owned]*DataSet{},
-		unheardOf: map[mq.Question]error{}, parsed: map[string]parsedAnswer{}, words: map[string]string{},
+		ctx: ctx, querier: querier, target: target, group: Group{Name: target.Name, Admin: Structure{Name: AdminStructure}},
+		members: map[string]*Member{}, prefixes: map[string]string{}, structures: map[string]*Structure{}, dataSets: map[dataSetKey]*DataSet{},
+		failedQueries: map[mq.Question]error{}, mqscCache: map[string]cachedResponse{}, interned: map[string]string{},
 	}
 	if target.Zone == "" {
 		return r
 	}
 	zone, err := time.LoadLocation(target.Zone)
 	if err != nil {
-		r.open(finding.FactsUnreadable, "time zone %q is not known", target.Zone)
+		r.addFinding(finding.FactsUnreadable, "unknown time zone %q", target.Zone)
 	}
 	r.zone = zone
 	return r
 }
 
-// done gives the group with everything in order.
-func (r *reader) done() Group {
+// finish returns the group with its members, structures and data sets sorted.
+func (r *reader) finish() Group {
 	g := r.group
 	for _, m := range r.members {
 		g.Members = append(g.Members, *m)
@@ -151,92 +149,89 @@ func (r *reader) done() Group {
 	return g
 }
 
-func (r *reader) open(code finding.Code, format string, args ...any) {
+func (r *reader) addFinding(code finding.Code, format string, args ...any) {
 	if f := finding.About(r.target.Name, code, format, args...); !slices.Contains(r.group.Open, f) {
 		r.group.Open = append(r.group.Open, f)
 	}
 }
 
-// names gives the members' names in order.
-func (r *reader) names() []string {
-	names := make([]string, 0, len(r.members))
-	for name := range r.members {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
+// memberNames returns the sorted member names.
+func (r *reader) memberNames() []string {
+	return slices.Sorted(maps.Keys(r.members))
 }
 
-// everyone gives the group and its members, each once: they must not be called
-// the same, but a print may say so.
-func (r *reader) everyone(members []string) []string {
+// groupAndMembers returns the group name followed by the members. A member named like the
+// group, as in a stand-alone target, is listed once.
+func (r *reader) groupAndMembers(members []string) []string {
 	return append([]string{r.target.Name}, slices.DeleteFunc(members, func(name string) bool { return name == r.target.Name })...)
 }
 
-// kept gives a value without the answer around it, which is not kept for its sake.
-func (r *reader) kept(value string) string {
-	known, ok := r.words[value]
+// intern returns a shared copy of value, so that it does not keep the whole response in
+// memory.
+func (r *reader) intern(value string) string {
+	known, ok := r.interned[value]
 	if !ok {
 		known = strings.Clone(value)
-		r.words[known] = known
+		r.interned[known] = known
 	}
 	return known
 }
 
-// ask puts a question. Answers are large, and nothing keeps them: each question is
-// put by one reader, once. One that had no answer is not put again.
-func (r *reader) ask(language mq.Language, name, text string) ([]byte, error) {
+// query runs a query. Responses are large and not cached, so each query must have a
+// single caller. A failed query is not repeated.
+func (r *reader) query(language mq.Language, name, text string) ([]byte, error) {
 	q := mq.Question{Language: language, QueueManager: name, Text: text}
 	if name != r.target.Name && !language.OfHost() {
 		q.Scope = r.target.Name
 	}
-	if err, ok := r.unheardOf[q]; ok {
+	if err, ok := r.failedQueries[q]; ok {
 		return nil, err
 	}
-	answer, err := r.asker.Ask(r.ctx, q)
-	if err == nil && !answer.At.IsZero() && answer.At.After(r.observed) && name == r.target.Name {
-		r.observed = answer.At
+	response, err := r.querier.Ask(r.ctx, q)
+	if err == nil && !response.At.IsZero() && response.At.After(r.observed) && name == r.target.Name {
+		r.observed = response.At
 	}
 	if err != nil {
-		r.unheardOf[q] = err
+		r.failedQueries[q] = err
 	}
-	return answer.Body, err
+	return response.Body, err
 }
 
-// unheard notes that questions had no answer, and what is not known for that.
-func (r *reader) unheard(code finding.Code, what string, questions []mq.Question, err error) {
-	if r.ctx.Err() != nil || len(questions) == 0 {
+// reportUnanswered records queries that got no response and adds a finding that subject
+// is unknown.
+func (r *reader) reportUnanswered(code finding.Code, subject string, queries []mq.Question, err error) {
+	if r.ctx.Err() != nil || len(queries) == 0 {
 		return
 	}
 	var names []string
-	for _, q := range questions {
+	for _, q := range queries {
 		name := strings.TrimSuffix(strings.Join(strings.Fields(q.String()), " "), ":")
 		if !slices.Contains(r.group.Unanswered, name) {
 			r.group.Unanswered = append(r.group.Unanswered, name)
 		}
-		names = append(names, shortened(name))
+		names = append(names, truncateQuery(name))
 	}
-	why := "nobody answered " + list(names)
+	reason := "no response to " + joinFirst(names)
 	if !errors.As(err, new(*mq.NotAnswered)) && err != nil {
-		why = err.Error()
+		reason = err.Error()
 		if len(names) > 1 {
-			why = list(names) + ": " + why
+			reason = joinFirst(names) + ": " + reason
 		}
 	}
-	r.open(code, "%s not known: %s", what, why)
+	r.addFinding(code, "%s unknown: %s", subject, reason)
 }
 
-// shortened cuts a long question, such as one with many names of data sets.
-func shortened(question string) string {
+// truncateQuery shortens a query for use in a finding.
+func truncateQuery(query string) string {
 	const most = 80
-	if len(question) <= most {
-		return question
+	if len(query) <= most {
+		return query
 	}
-	return question[:most] + "..."
+	return query[:most] + "..."
 }
 
-// list names the first of many.
-func list(names []string) string {
+// joinFirst lists the first few names and counts the rest.
+func joinFirst(names []string) string {
 	const most = 3
 	if len(names) <= most {
 		return strings.Join(names, "; ")

@@ -11,17 +11,16 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// batch is how many entries one LISTCAT names: its print stays one that a
-// person can read, and a command has at most 32 KB.
-const batch = 100
+// listcatBatchSize is the number of entries per LISTCAT. It keeps the output readable and
+// the command below the limit of 32 KB.
+const listcatBatchSize = 100
 
-// longestPrefix is how long the prefix of archive data sets may be (CSQ6ARVP,
-// ARCPFX1).
-const longestPrefix = 35
+// maxArchivePrefix is the maximum length of ARCPFX1 and ARCPFX2 (CSQ6ARVP).
+const maxArchivePrefix = 35
 
-// listEntries writes LISTCAT for some data sets, one a line: access method
-// services reads 72 columns.
-func listEntries(names []string) string {
+// listcatEntries returns a LISTCAT command with one name per line, because IDCAMS reads
+// only 72 columns.
+func listcatEntries(names []string) string {
 	var b strings.Builder
 	b.WriteString("LISTCAT ENTRIES(")
 	for i, name := range names {
@@ -34,10 +33,10 @@ func listEntries(names []string) string {
 	return b.String()
 }
 
-// listLevel writes LISTCAT for all data sets below a prefix.
-func listLevel(prefix string) string { return "LISTCAT LEVEL(" + prefix + ") ALL" }
+// listcatLevel returns a LISTCAT command for all data sets under a prefix.
+func listcatLevel(prefix string) string { return "LISTCAT LEVEL(" + prefix + ") ALL" }
 
-// isDataSetName tells a name that may be asked for from a slip in a print.
+// isDataSetName reports whether name is valid and therefore safe to use in a command.
 func isDataSetName(name string) bool {
 	if name == "" || len(name) > 44 {
 		return false
@@ -50,37 +49,37 @@ func isDataSetName(name string) bool {
 	return true
 }
 
-// listing asks the catalog through a queue manager's or the group's system. What
-// can't be read is a finding at once.
-func (r *reader) listing(name, text string) (idcams.Listing, error) {
-	body, err := r.ask(mq.IDCAMS, name, text)
+// listCatalog runs a LISTCAT command on the system of a member or the group. It adds a
+// finding if the output is invalid.
+func (r *reader) listCatalog(name, text string) (idcams.Listing, error) {
+	body, err := r.query(mq.IDCAMS, name, text)
 	if err != nil {
 		return idcams.Listing{}, err
 	}
-	if known := r.listed; known.listing != nil && known.by == name && bytes.Equal(known.body, body) {
-		return *known.listing, nil
+	if cached := r.listingCache; cached.listing != nil && cached.queueManager == name && bytes.Equal(cached.body, body) {
+		return *cached.listing, nil
 	}
 	listing, err := idcams.Read(body)
 	if err == nil {
-		r.listed = parsedListing{name, body, &listing}
-		r.listedOnce(name, listing)
+		r.listingCache = cachedListing{name, body, &listing}
+		r.checkListingConsistent(name, listing)
 	} else {
-		r.open(finding.FactsUnreadable, "IDCAMS %s: %.60s: %v", name, strings.ReplaceAll(text, "\n", " "), err)
+		r.addFinding(finding.FactsUnreadable, "IDCAMS %s: %.60s: %v", name, strings.ReplaceAll(text, "\n", " "), err)
 	}
 	return listing, err
 }
 
-// unlistened adds a question to those that had no answer, unless it had one that
-// can't be read.
-func unlistened(missing []mq.Question, name, text string, err error) []mq.Question {
+// appendUnanswered appends a failed LISTCAT to missing, unless it failed with a parse
+// error, which listCatalog has reported.
+func appendUnanswered(missing []mq.Question, name, text string, err error) []mq.Question {
 	if errors.As(err, new(*idcams.Error)) {
 		return missing
 	}
 	return append(missing, mq.Question{Language: mq.IDCAMS, QueueManager: name, Text: text})
 }
 
-// readCatalog asks for the shared message data sets. DISPLAY USAGE does not show
-// their extents (trap 29).
+// readCatalog reads the catalog entries of the shared message data sets, because DISPLAY
+// USAGE does not show their extents.
 func (r *reader) readCatalog() {
 	byName := map[string]*DataSet{}
 	var names []string
@@ -95,32 +94,32 @@ func (r *reader) readCatalog() {
 		}
 	}
 	slices.Sort(names)
-	missing, why := r.listDataSets(r.target.Name, slices.Clone(names), byName)
+	missing, lastErr := r.listDataSets(r.target.Name, slices.Clone(names), byName)
 	if len(missing) == 0 {
 		return
 	}
-	for _, owner := range r.names() { // the catalog is the same on the system of each
-		own := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return byName[name].Owner != owner || byName[name].listed() })
-		_, _ = r.listDataSets(owner, own, byName) // the group's question is named for all
+	for _, owner := range r.memberNames() { // all members share the catalog
+		owned := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return byName[name].Owner != owner || byName[name].isLookedUp() })
+		_, _ = r.listDataSets(owner, owned, byName) // only the group's query is reported
 	}
-	if slices.ContainsFunc(names, func(name string) bool { return !byName[name].listed() }) {
-		r.unheard(finding.NotChecked, "extents of shared message data sets", missing, why)
+	if slices.ContainsFunc(names, func(name string) bool { return !byName[name].isLookedUp() }) {
+		r.reportUnanswered(finding.NotChecked, "extents of shared message data sets", missing, lastErr)
 	}
 }
 
-// listed tells whether the catalog has answered for a data set.
-func (d *DataSet) listed() bool { return d.Catalog != nil || d.NotCatalogued }
+// isLookedUp reports whether the catalog has returned a result for the data set.
+func (d *DataSet) isLookedUp() bool { return d.Catalog != nil || d.NotCatalogued }
 
-// listDataSets asks the group or a member for data sets, and gives the questions that
-// had no answer.
-func (r *reader) listDataSets(asked string, names []string, byName map[string]*DataSet) (missing []mq.Question, why error) {
+// listDataSets looks up data sets through the group or a member. It returns the queries
+// that got no response.
+func (r *reader) listDataSets(queueManager string, names []string, byName map[string]*DataSet) (missing []mq.Question, lastErr error) {
 	for len(names) > 0 {
-		part := names[:min(batch, len(names))]
-		names = names[len(part):]
-		text := listEntries(part)
-		listing, err := r.listing(asked, text)
+		batch := names[:min(listcatBatchSize, len(names))]
+		names = names[len(batch):]
+		text := listcatEntries(batch)
+		listing, err := r.listCatalog(queueManager, text)
 		if err != nil {
-			why, missing = err, unlistened(missing, asked, text, err)
+			lastErr, missing = err, appendUnanswered(missing, queueManager, text, err)
 			continue
 		}
 		for i, cluster := range listing.Clusters {
@@ -134,72 +133,70 @@ func (r *reader) listDataSets(asked string, names []string, byName map[string]*D
 			}
 		}
 		// A transcript may have one listing for all of them.
-		names = slices.DeleteFunc(names, func(name string) bool { return byName[name].listed() })
+		names = slices.DeleteFunc(names, func(name string) bool { return byName[name].isLookedUp() })
 	}
-	return missing, why
+	return missing, lastErr
 }
 
-// readArchiveCatalog asks for the archive data sets of every member: for all
-// that there are under the prefixes it has now, and by name for those of its
-// BSDS that are not among them.
+// readArchiveCatalog reads the catalog entries of every member's archive data sets:
+// everything under its current prefixes, and any other data set in its BSDS by name.
 func (r *reader) readArchiveCatalog() {
 	var missing []mq.Question
-	var why error
-	for _, name := range r.names() {
+	var lastErr error
+	for _, name := range r.memberNames() {
 		m := r.members[name]
 		m.HasArchives = m.BSDS != nil
 		known := map[string]bool{}
-		for _, prefix := range prefixesOf(m.Archive) {
-			text := listLevel(prefix)
-			listing, err := r.listing(name, text)
+		for _, prefix := range archivePrefixes(m.Archive) {
+			text := listcatLevel(prefix)
+			listing, err := r.listCatalog(name, text)
 			if err != nil {
-				why, missing = err, unlistened(missing, name, text, err)
+				lastErr, missing = err, appendUnanswered(missing, name, text, err)
 				continue
 			}
-			if r.whole(name, text, listing) {
+			if r.checkListingComplete(name, text, listing) {
 				m.Searched = append(m.Searched, prefix)
 			}
-			m.add(listing, known)
+			m.addArchives(listing, known)
 		}
-		for part := range slices.Chunk(m.unlisted(known), batch) {
-			text := listEntries(part)
-			listing, err := r.listing(name, text)
+		for batch := range slices.Chunk(m.unlistedArchives(known), listcatBatchSize) {
+			text := listcatEntries(batch)
+			listing, err := r.listCatalog(name, text)
 			if err != nil {
 				m.HasArchives = false
-				why, missing = err, unlistened(missing, name, text, err)
+				lastErr, missing = err, appendUnanswered(missing, name, text, err)
 				continue
 			}
-			r.whole(name, text, listing)
-			m.add(listing, known)
+			r.checkListingComplete(name, text, listing)
+			m.addArchives(listing, known)
 		}
 	}
-	r.unheard(finding.NotChecked, "catalog entries of archive data sets", missing, why)
+	r.reportUnanswered(finding.NotChecked, "catalog entries of archive data sets", missing, lastErr)
 }
 
-// whole tells whether a listing shows all that there is. Above code 4 the catalog
-// could not be asked for all, and what is not shown may be there.
-func (r *reader) whole(name, text string, listing idcams.Listing) bool {
+// checkListingComplete reports whether a listing is complete, and adds a finding if not.
+// After a condition code above 4, unlisted data sets may still exist.
+func (r *reader) checkListingComplete(name, text string, listing idcams.Listing) bool {
 	if !listing.HasCode || listing.Code <= 4 {
 		return true
 	}
-	r.open(finding.FactsUnreadable, "IDCAMS %s: %.60s ended with code %d: what it does not show may be there", name, strings.ReplaceAll(text, "\n", " "), listing.Code)
+	r.addFinding(finding.FactsUnreadable, "IDCAMS %s: %.60s ended with code %d: the listing may be incomplete", name, strings.ReplaceAll(text, "\n", " "), listing.Code)
 	return false
 }
 
-// prefixesOf gives the prefixes of archive data sets (ARCPFX1, ARCPFX2).
-func prefixesOf(archive Parameters) []string {
+func archivePrefixes(archive Parameters) []string {
 	var prefixes []string
 	for _, name := range []string{"ARCPFX1", "ARCPFX2"} {
 		prefix := strings.ToUpper(strings.TrimSpace(archive[name]))
-		if isDataSetName(prefix) && len(prefix) <= longestPrefix && !slices.Contains(prefixes, prefix) {
+		if isDataSetName(prefix) && len(prefix) <= maxArchivePrefix && !slices.Contains(prefixes, prefix) {
 			prefixes = append(prefixes, prefix)
 		}
 	}
 	return prefixes
 }
 
-// add takes over what a listing shows of names that are not known yet.
-func (m *Member) add(listing idcams.Listing, known map[string]bool) {
+// addArchives adds the entries of a listing that are not yet in known.
+func (m *Member) addArchives(listing idcams.Listing, known map[string]bool) {
 	m.Archives.NonVSAM = slices.Grow(m.Archives.NonVSAM, len(listing.NonVSAM))
 	for _, entry := range listing.NonVSAM {
 		if !known[entry.Name] {
@@ -215,9 +212,9 @@ func (m *Member) add(listing idcams.Listing, known map[string]bool) {
 	}
 }
 
-// unlisted gives the archive data sets of the BSDS that no listing shows. One
-// below a prefix that was searched is not catalogued.
-func (m *Member) unlisted(known map[string]bool) []string {
+// unlistedArchives returns the archive data sets in the BSDS that still have to be looked
+// up. Those under a searched prefix are instead recorded as not catalogued.
+func (m *Member) unlistedArchives(known map[string]bool) []string {
 	var names []string
 	if m.BSDS == nil {
 		return nil

@@ -8,27 +8,26 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// dataSet gives the data set of a structure and an owner, which is new if nobody
-// spoke of it; nil when a name is missing, or generic as in the command that a
-// console shows. The names are as the queue manager prints them, in capitals.
+// dataSet returns the data set for a structure and owner, creating it if necessary. It
+// returns nil if a name is empty or generic, as in a command echoed on the console.
 func (r *reader) dataSet(structure, owner string) *DataSet {
-	key := owned{strings.ToUpper(strings.TrimSpace(structure)), strings.ToUpper(strings.TrimSpace(owner))}
+	key := dataSetKey{strings.ToUpper(strings.TrimSpace(structure)), strings.ToUpper(strings.TrimSpace(owner))}
 	if key.structure == "" || key.owner == "" || strings.Contains(key.structure+key.owner, "*") {
 		return nil
 	}
 	if r.dataSets[key] == nil {
-		key.structure, key.owner = r.kept(key.structure), r.kept(key.owner)
+		key.structure, key.owner = r.intern(key.structure), r.intern(key.owner)
 		r.dataSets[key] = &DataSet{Structure: key.structure, Owner: key.owner}
 	}
 	return r.dataSets[key]
 }
 
-// offloading gives the structures that have shared message data sets, in order. Of one
-// without a definition nobody knows that it has none.
-func (r *reader) offloading() []string {
+// offloadingStructures returns the sorted names of the structures that have shared
+// message data sets, or may have them because their definition is unknown.
+func (r *reader) offloadingStructures() []string {
 	var names []string
 	for name, s := range r.structures {
-		if s.Offloads() || !r.defined && s.OffloadUse == "" {
+		if s.Offloads() || !r.hasDefinitions && s.OffloadUse == "" {
 			names = append(names, name)
 		}
 	}
@@ -36,45 +35,46 @@ func (r *reader) offloading() []string {
 	return names
 }
 
-// readDataSets reads what is defined of the data sets, and their states.
+// readDataSets reads the status and definition of the shared message data sets.
 func (r *reader) readDataSets() {
-	for _, o := range r.status("SMDS", "states of shared message data sets", finding.NotChecked) {
-		if d := r.dataSet(text(o, "CFSTATUS"), text(o, "SMDS")); d != nil {
-			d.Status, d.Access = statusOf(text(o, "STATUS")), strings.ToUpper(text(o, "ACCESS"))
+	for _, o := range r.queryCFStatus("SMDS", "states of shared message data sets", finding.NotChecked) {
+		if d := r.dataSet(attrText(o, "CFSTATUS"), attrText(o, "SMDS")); d != nil {
+			d.Status, d.Access = parseStatus(attrText(o, "STATUS")), strings.ToUpper(attrText(o, "ACCESS"))
 		}
 	}
-	for _, name := range r.offloading() {
-		answer, ok := r.grouped("shared message data sets of "+name, "DISPLAY SMDS(*) CFSTRUCT("+name+") ALL", finding.NotChecked)
+	for _, name := range r.offloadingStructures() {
+		response, ok := r.queryAny("shared message data sets of "+name, "DISPLAY SMDS(*) CFSTRUCT("+name+") ALL", finding.NotChecked)
 		if !ok {
 			continue
 		}
-		for _, o := range answer.Objects {
-			if !of(o, name) {
+		for _, o := range response.Objects {
+			if !belongsTo(o, name) {
 				continue
 			}
-			if d := r.dataSet(name, text(o, "SMDS")); d != nil {
-				d.DSBufs, d.DSExpand = number(o, "DSBUFS"), flagOf(text(o, "DSEXPAND"))
+			if d := r.dataSet(name, attrText(o, "SMDS")); d != nil {
+				d.DSBufs, d.DSExpand = attrNumber(o, "DSBUFS"), parseFlag(attrText(o, "DSEXPAND"))
 			}
 		}
 	}
 }
 
-// of tells whether an object is of a structure: answers are not filtered.
-func of(o mqsc.Object, structure string) bool {
-	found, printed := o.Get("CFSTRUCT")
-	return !printed || strings.EqualFold(found, structure)
+// belongsTo reports whether an object belongs to a structure. Responses may include
+// objects of other structures.
+func belongsTo(o mqsc.Object, structure string) bool {
+	name, ok := o.Get("CFSTRUCT")
+	return !ok || strings.EqualFold(name, structure)
 }
 
-// readDataSetConnections reads DISPLAY SMDSCONN: each member answers for its own
-// connections to the data sets of all owners (trap 28).
+// readDataSetConnections reads DISPLAY SMDSCONN. Each member reports its own connections
+// to the data sets of all owners.
 func (r *reader) readDataSetConnections() {
-	for _, name := range r.offloading() {
-		for viewer, answer := range r.each("connections to the data sets of "+name, "DISPLAY SMDSCONN(*) CFSTRUCT("+name+")") {
-			for _, o := range answer.Objects {
-				if !of(o, name) {
+	for _, name := range r.offloadingStructures() {
+		for viewer, response := range r.queryEach("connections to the data sets of "+name, "DISPLAY SMDSCONN(*) CFSTRUCT("+name+")") {
+			for _, o := range response.Objects {
+				if !belongsTo(o, name) {
 					continue
 				}
-				d := r.dataSet(name, text(o, "SMDSCONN"))
+				d := r.dataSet(name, attrText(o, "SMDSCONN"))
 				if d == nil {
 					continue
 				}
@@ -82,11 +82,11 @@ func (r *reader) readDataSetConnections() {
 					d.Connections = make([]DataSetConnection, 0, len(r.members))
 				}
 				d.Connections = append(d.Connections, DataSetConnection{
-					Viewer:    r.kept(viewer),
-					OpenMode:  r.kept(strings.ToUpper(text(o, "OPENMODE"))),
-					Status:    r.kept(strings.ToUpper(text(o, "STATUS"))),
-					Available: r.kept(strings.ToUpper(text(o, "AVAIL"))),
-					Expansion: r.kept(strings.ToUpper(text(o, "EXPANDST"))),
+					Viewer:    r.intern(viewer),
+					OpenMode:  r.intern(strings.ToUpper(attrText(o, "OPENMODE"))),
+					Status:    r.intern(strings.ToUpper(attrText(o, "STATUS"))),
+					Available: r.intern(strings.ToUpper(attrText(o, "AVAIL"))),
+					Expansion: r.intern(strings.ToUpper(attrText(o, "EXPANDST"))),
 				})
 			}
 		}
@@ -96,27 +96,26 @@ func (r *reader) readDataSetConnections() {
 	}
 }
 
-// readDataSetUsage reads DISPLAY USAGE TYPE(SMDS), of which every member shows
-// the data sets that it owns (trap 28). No other type is asked for here: the one
-// of page sets reads them all (trap 32).
+// readDataSetUsage reads DISPLAY USAGE TYPE(SMDS). Each member reports the data sets that
+// it owns. Other types are avoided because the page set report reads every page set.
 func (r *reader) readDataSetUsage() {
-	if r.defined && len(r.offloading()) == 0 {
+	if r.hasDefinitions && len(r.offloadingStructures()) == 0 {
 		return
 	}
-	for owner, answer := range r.each("use of shared message data sets", "DISPLAY USAGE TYPE(SMDS)") {
-		for _, message := range answer.Messages {
+	for owner, response := range r.queryEach("usage of shared message data sets", "DISPLAY USAGE TYPE(SMDS)") {
+		for _, message := range response.Messages {
 			switch {
 			case message.Is("CSQE280"):
-				r.takeSpace(owner, message)
+				r.parseSpaceUsage(owner, message)
 			case message.Is("CSQE285"):
-				r.takeBuffers(owner, message)
+				r.parseBufferUsage(owner, message)
 			}
 		}
 	}
 }
 
-func (r *reader) takeSpace(owner string, message mqsc.Message) {
-	table, ok := r.table(owner, message)
+func (r *reader) parseSpaceUsage(owner string, message mqsc.Message) {
+	table, ok := r.usageTable(owner, message)
 	if !ok {
 		return
 	}
@@ -125,7 +124,7 @@ func (r *reader) takeSpace(owner string, message mqsc.Message) {
 		if d == nil {
 			continue
 		}
-		cell := func(words ...string) Number { return numberOf(table.Get(row, words...)) }
+		cell := func(heading ...string) Number { return parseNumber(table.Get(row, heading...)) }
 		d.Usage = SpaceUsage{
 			Known:    true,
 			Messages: cell("MESSAGES"),
@@ -137,8 +136,8 @@ func (r *reader) takeSpace(owner string, message mqsc.Message) {
 	}
 }
 
-func (r *reader) takeBuffers(owner string, message mqsc.Message) {
-	table, ok := r.table(owner, message)
+func (r *reader) parseBufferUsage(owner string, message mqsc.Message) {
+	table, ok := r.usageTable(owner, message)
 	if !ok {
 		return
 	}
@@ -147,10 +146,10 @@ func (r *reader) takeBuffers(owner string, message mqsc.Message) {
 		if d == nil {
 			continue
 		}
-		cell := func(words ...string) Number { return numberOf(table.Get(row, words...)) }
+		cell := func(heading ...string) Number { return parseNumber(table.Get(row, heading...)) }
 		d.Buffers = BufferUsage{
 			Known:      true,
-			BlockBytes: bytesOf(table.Get(row, "BLOCK", "SIZE")),
+			BlockBytes: parseBytes(table.Get(row, "BLOCK", "SIZE")),
 			Total:      cell("TOTAL"),
 			InUse:      cell("IN", "USE"),
 			Saved:      cell("SAVED"),
@@ -162,12 +161,12 @@ func (r *reader) takeBuffers(owner string, message mqsc.Message) {
 	}
 }
 
-// table reads the table of a report. One without rows is of a member that owns
-// no data set; one with rows that can't be read is a finding.
-func (r *reader) table(owner string, message mqsc.Message) (mqsc.Table, bool) {
+// usageTable parses the table of a report. It adds a finding if the rows are invalid. A
+// member that owns no data set reports no rows.
+func (r *reader) usageTable(owner string, message mqsc.Message) (mqsc.Table, bool) {
 	table, ok := message.ReadTable()
 	if !ok && message.HasRows() {
-		r.open(finding.FactsUnreadable, "DISPLAY USAGE TYPE(SMDS) of %s: the table of %s can't be read", owner, message.ID)
+		r.addFinding(finding.FactsUnreadable, "DISPLAY USAGE TYPE(SMDS) of %s: cannot parse the table in %s", owner, message.ID)
 	}
 	return table, ok
 }

@@ -1,27 +1,30 @@
 package zos
 
 import (
+	"cmp"
+	"errors"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
-var (
-	inGroup = regexp.MustCompile(`(?i)\bIN GROUP ([A-Z][A-Z0-9@#$]{0,3})`)
-)
+var groupNamePattern = regexp.MustCompile(`(?i)\bIN GROUP ([A-Z][A-Z0-9@#$]{0,3})`)
 
-// readMembers asks who belongs to the group. Those that the target names are
-// members whatever the answer says: of one that it lacks the state is not known.
+// readMembers reads DISPLAY GROUP. Members configured in the target are always included,
+// with an unknown state if the response omits them.
 func (r *reader) readMembers() {
 	for _, name := range r.target.Members {
 		r.members[name] = &Member{Name: name, Status: MemberUnknown}
 	}
-	answer, ok := r.grouped("members and their states", "DISPLAY GROUP", finding.NotAnswered)
+	response, ok := r.queryAny("members and their states", "DISPLAY GROUP", finding.NotAnswered)
 	if ok {
-		r.checkReportsComplete(r.target.Name, "DISPLAY GROUP", answer)
-		r.takeGroup(answer)
+		r.checkReportsComplete(r.target.Name, "DISPLAY GROUP", response)
+		r.parseGroupReport(response)
 	}
 	r.indexPrefixes()
 }
@@ -32,27 +35,27 @@ func (r *reader) readStandalone() {
 	m := &Member{Name: r.target.Name, Status: MemberUnknown}
 	r.group.Standalone, r.members[m.Name] = true, m
 	r.indexPrefixes()
-	answer, ok := r.grouped("queue-sharing group membership", "DISPLAY SYSTEM", finding.NotAnswered)
+	response, ok := r.queryAny("queue-sharing group membership", "DISPLAY SYSTEM", finding.NotAnswered)
 	if !ok {
 		return
 	}
-	m.Status, m.System = MemberActive, parametersOf(answer)
-	if report, ok := answer.Message("CSQJ322"); !ok || !report.Ended() {
-		r.open(finding.FactsUnreadable, "DISPLAY SYSTEM: report CSQJ322I is missing or incomplete")
+	m.Status, m.System = MemberActive, parseParameters(response)
+	if report, ok := response.Message("CSQJ322"); !ok || !report.Ended() {
+		r.addFinding(finding.FactsUnreadable, "DISPLAY SYSTEM: report CSQJ322I is missing or incomplete")
 	}
 	if group := m.System["QSGNAME"]; group != "" {
-		r.open(finding.FactsUnreadable, "DISPLAY SYSTEM shows QSGNAME %s; configure that queue-sharing group as the target", group)
+		r.addFinding(finding.FactsUnreadable, "DISPLAY SYSTEM shows QSGNAME %s; configure that queue-sharing group as the target", group)
 	}
 }
 
 // indexPrefixes maps command prefixes to members.
 func (r *reader) indexPrefixes() {
-	for _, name := range r.names() {
+	for _, name := range r.memberNames() {
 		if prefix := r.members[name].Prefix; prefix != "" {
 			r.prefixes[prefix] = name
 		}
 	}
-	for _, name := range r.names() { // a prefix is nearly always the name, with a sign in front
+	for _, name := range r.memberNames() { // a prefix is usually the name preceded by a symbol
 		for _, sign := range []string{"", "!", "+", "-", "/", "%", "&", "$", "@", "#", "?", "*", "=", ".", "_", "|"} {
 			if _, taken := r.prefixes[sign+name]; !taken {
 				r.prefixes[sign+name] = name
@@ -61,20 +64,20 @@ func (r *reader) indexPrefixes() {
 	}
 }
 
-// takeGroup reads the report CSQ5102I.
-func (r *reader) takeGroup(answer mqsc.Answer) {
-	report, ok := answer.Message("CSQ5102")
+// parseGroupReport reads the members from CSQ5102I.
+func (r *reader) parseGroupReport(response mqsc.Answer) {
+	report, ok := response.Message("CSQ5102")
 	if !ok {
-		r.open(finding.FactsUnreadable, "DISPLAY GROUP: the answer has no report of members (CSQ5102I)")
+		r.addFinding(finding.FactsUnreadable, "DISPLAY GROUP: the response has no member report (CSQ5102I)")
 		return
 	}
-	if parts := inGroup.FindStringSubmatch(report.Text); len(parts) > 1 && strings.TrimRight(parts[1], "@") != strings.TrimRight(r.target.Name, "@") {
-		r.open(finding.FactsUnreadable, "DISPLAY GROUP: the answer is of the group %s", parts[1])
+	if match := groupNamePattern.FindStringSubmatch(report.Text); len(match) > 1 && strings.TrimRight(match[1], "@") != strings.TrimRight(r.target.Name, "@") {
+		r.addFinding(finding.FactsUnreadable, "DISPLAY GROUP: the response is from group %s", match[1])
 		return
 	}
 	table, ok := report.ReadTable()
 	if !ok {
-		r.open(finding.FactsUnreadable, "DISPLAY GROUP: the table of members can't be read")
+		r.addFinding(finding.FactsUnreadable, "DISPLAY GROUP: cannot parse the table of members")
 		return
 	}
 	for _, row := range table.Rows {
@@ -87,17 +90,16 @@ func (r *reader) takeGroup(answer mqsc.Answer) {
 			m = &Member{Name: name}
 			r.members[name] = m
 		}
-		m.Number = numberOf(table.Get(row, "NUM"))
+		m.Number = parseNumber(table.Get(row, "NUM"))
 		m.Prefix = table.Get(row, "PREFIX")
-		m.Status = memberStatus(table.Get(row, "STATUS"))
+		m.Status = parseMemberStatus(table.Get(row, "STATUS"))
 		m.Version = table.Get(row, "VER")
 		m.DB2 = table.Get(row, "DB2")
 		m.DB2Connection = strings.ToUpper(table.Get(row, "CONNECTION"))
 	}
 }
 
-// memberStatus reads a state; what is none is MemberUnknown.
-func memberStatus(text string) MemberStatus {
+func parseMemberStatus(text string) MemberStatus {
 	switch s := MemberStatus(strings.ToUpper(text)); s {
 	case MemberActive, MemberInactive, MemberFailed, MemberCreated:
 		return s
@@ -108,49 +110,49 @@ func memberStatus(text string) MemberStatus {
 
 // readLogs reads DISPLAY LOG of every member.
 func (r *reader) readLogs() {
-	for name, answer := range r.each("state of the log", "DISPLAY LOG") {
+	for name, response := range r.queryEach("log status", "DISPLAY LOG") {
 		log := &r.members[name].Log
-		log.Parameters = parametersOf(answer.Answer)
-		message, ok := answer.Message("CSQJ370")
+		log.Parameters = parseParameters(response.Answer)
+		message, ok := response.Message("CSQJ370")
 		if !ok {
 			continue
 		}
 		status := message.LogStatus()
 		log.Known = true
-		log.ToOffload, log.Total = numberOf(status.ToOffload), numberOf(status.Total)
+		log.ToOffload, log.Total = parseNumber(status.ToOffload), parseNumber(status.Total)
 		log.Offload = status.Offload
-		log.Latest, log.StartedRBA = positionOf(status.LatestRBA), positionOf(status.RestartRBA)
+		log.Latest, log.StartedRBA = parsePosition(status.LatestRBA), parsePosition(status.RestartRBA)
 		if len(status.Restarted) == len("2026-01-10 09:58:41") {
-			log.StartedAt = stampOf(status.Restarted[:10], status.Restarted[11:])
+			log.StartedAt = parseDateTime(status.Restarted[:10], status.Restarted[11:])
 		}
 		log.Suspended = No
 		if status.Suspended {
 			log.Suspended = Yes
 		}
 		for _, c := range status.Copies {
-			log.Copies = append(log.Copies, LogCopy{int(numberOf(c.Copy).Value), numberOf(c.Full), c.DataSet})
+			log.Copies = append(log.Copies, LogCopy{int(parseNumber(c.Copy).Value), parseNumber(c.Full), c.DataSet})
 		}
 	}
 }
 
 // readArchives reads DISPLAY ARCHIVE of every member.
 func (r *reader) readArchives() {
-	for name, answer := range r.each("archive parameters", "DISPLAY ARCHIVE") {
-		r.members[name].Archive = parametersOf(answer.Answer)
+	for name, response := range r.queryEach("archive parameters", "DISPLAY ARCHIVE") {
+		r.members[name].Archive = parseParameters(response.Answer)
 	}
 }
 
 // readSystems reads DISPLAY SYSTEM of every member.
 func (r *reader) readSystems() {
-	for name, answer := range r.each("system parameters", "DISPLAY SYSTEM") {
-		r.members[name].System = parametersOf(answer.Answer)
+	for name, response := range r.queryEach("system parameters", "DISPLAY SYSTEM") {
+		r.members[name].System = parseParameters(response.Answer)
 	}
 }
 
-// parametersOf reads the report CSQJ322I.
-func parametersOf(answer mqsc.Answer) Parameters {
+// parseParameters parses the report CSQJ322I.
+func parseParameters(response mqsc.Answer) Parameters {
 	var parameters Parameters
-	for _, message := range answer.Messages {
+	for _, message := range response.Messages {
 		if !message.Is("CSQJ322") {
 			continue
 		}
@@ -162,4 +164,101 @@ func parametersOf(answer mqsc.Answer) Parameters {
 		}
 	}
 	return parameters
+}
+
+// printLogMap is the print log map utility, which lists a BSDS.
+const printLogMap = "CSQJU004"
+
+// readBSDS reads each member's bootstrap data set. Truncated output is rejected, because
+// a partial inventory could allow the deletion of required logs.
+func (r *reader) readBSDS() {
+	var missing []mq.Question
+	var errs error
+	for _, name := range r.memberNames() {
+		body, err := r.query(mq.Job, name, printLogMap)
+		if err != nil {
+			errs = errors.Join(errs, err)
+			missing = append(missing, mq.Question{Language: mq.Job, QueueManager: name, Text: printLogMap})
+			continue
+		}
+		p, err := bsds.Read(body)
+		switch {
+		case err != nil:
+			r.addFinding(finding.FactsUnreadable, "JOB %s: %s: %v", name, printLogMap, err)
+		case p.Member != "" && p.Member != name:
+			r.addFinding(finding.FactsUnreadable, "JOB %s: %s: the output is for queue manager %s", name, printLogMap, p.Member)
+		case p.Group != "" && (p.Group != r.target.Name || r.group.Standalone):
+			r.addFinding(finding.FactsUnreadable, "JOB %s: %s: the output is for a member of group %s", name, printLogMap, p.Group)
+		default:
+			r.members[name].BSDS = &p
+		}
+	}
+	if len(missing) > 1 {
+		errs = nil
+	}
+	r.reportUnanswered(finding.NotChecked, "log inventory (BSDS)", missing, errs)
+}
+
+// Application is a set of connections to a member with the same type, name and channel.
+type Application struct {
+	Type    string // BATCH, RRSBATCH, CICS, IMS, CHINIT, USER; empty if not reported
+	Name    string // APPLTAG: the batch job or CICS region
+	Channel string // for CHINIT connections
+	Count   int
+}
+
+// UserConnections is the query for connections other than the queue manager's own.
+// DISPLAY CONN accepts CMDSCOPE only for a single member (IBM topic q086140_).
+const UserConnections = "DISPLAY CONN(*) WHERE(APPLTYPE NE SYSTEM) TYPE(CONN) APPLTYPE APPLTAG CHANNEL"
+
+// systemTypes are the APPLTYPE values of the queue manager's own connections.
+var systemTypes = []string{"SYSTEM", "SYSTEMAL", "SYSTEMEXT"}
+
+// readApplications reads the connections to the backup member. The data is optional, so a
+// missing response causes no finding.
+func (r *reader) readApplications() {
+	name := r.target.Backup
+	m := r.members[name]
+	if m == nil || m.Status.Down() {
+		return
+	}
+	byMember := map[string]mqsc.Reply{}
+	if replies, err := r.command(r.target.Name, UserConnections+" CMDSCOPE("+name+")"); err == nil && !replies.Failed {
+		r.assignReplies(byMember, replies, "")
+	}
+	if _, ok := byMember[name]; !ok {
+		if direct, err := r.command(name, UserConnections); err == nil && !direct.Failed {
+			r.assignReplies(byMember, direct, name)
+		}
+	}
+	response, ok := byMember[name]
+	if _, truncated := response.Message("CSQM298"); !ok || truncated { // CSQM298I: console output limit exceeded
+		return
+	}
+	m.Applications, m.HasApplications = countApplications(response.Answer), true
+}
+
+// countApplications groups the application connections. Channel initiator connections
+// count only if they have a channel.
+func countApplications(response mqsc.Answer) []Application {
+	counts := map[Application]int{}
+	for _, o := range response.Objects {
+		if attrText(o, "CONN") == "" {
+			continue
+		}
+		a := Application{Type: strings.ToUpper(attrText(o, "APPLTYPE")), Name: attrText(o, "APPLTAG"), Channel: attrText(o, "CHANNEL")}
+		if slices.Contains(systemTypes, a.Type) || a.Type == "CHINIT" && a.Channel == "" {
+			continue
+		}
+		counts[a]++
+	}
+	var all []Application
+	for a, n := range counts {
+		a.Count = n
+		all = append(all, a)
+	}
+	slices.SortFunc(all, func(a, b Application) int {
+		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Channel, b.Channel))
+	})
+	return all
 }

@@ -2,6 +2,7 @@ package zos
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -9,20 +10,20 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// structureName is what an application structure may be called (DEFINE CFSTRUCT).
+// structureName matches a valid application structure name (DEFINE CFSTRUCT).
 var structureName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
 
-// structure gives the structure of a name, which is new if nobody spoke of it;
-// nil when it is none.
+// structure returns the named structure, creating it if necessary. It returns nil if the
+// name is invalid.
 func (r *reader) structure(name string) *Structure {
 	name = strings.ToUpper(strings.TrimSpace(name))
 	switch {
-	case name == "", strings.Contains(name, "*"): // a console shows the command too
+	case name == "", strings.Contains(name, "*"): // a command echoed on the console
 		return nil
 	case name == AdminStructure:
 		return &r.group.Admin
-	case !structureName.MatchString(name): // it would stand in questions and in commands
-		r.open(finding.FactsUnreadable, "%.40q is no name of a structure", name)
+	case !structureName.MatchString(name): // the name is used in commands
+		r.addFinding(finding.FactsUnreadable, "%.40q is not a valid structure name", name)
 		return nil
 	case r.structures[name] == nil:
 		r.structures[name] = &Structure{Name: name}
@@ -30,62 +31,62 @@ func (r *reader) structure(name string) *Structure {
 	return r.structures[name]
 }
 
-func text(o mqsc.Object, name string) string {
+func attrText(o mqsc.Object, name string) string {
 	value, _ := o.Get(name)
 	return value
 }
 
-func number(o mqsc.Object, name string) Number { return numberOf(text(o, name)) }
+func attrNumber(o mqsc.Object, name string) Number { return parseNumber(attrText(o, name)) }
 
 // readDefinitions reads DISPLAY CFSTRUCT.
 func (r *reader) readDefinitions() {
-	answer, ok := r.grouped("definitions of structures", "DISPLAY CFSTRUCT(*) ALL", finding.NotAnswered)
+	response, ok := r.queryAny("definitions of structures", "DISPLAY CFSTRUCT(*) ALL", finding.NotAnswered)
 	if !ok {
 		return
 	}
-	r.defined = true
+	r.hasDefinitions = true
 	seen := map[string]Definition{}
-	for _, o := range answer.Objects {
-		s := r.structure(text(o, "CFSTRUCT"))
+	for _, o := range response.Objects {
+		s := r.structure(attrText(o, "CFSTRUCT"))
 		if s == nil {
 			continue
 		}
-		if d := definitionOf(o); once(r, seen, "DISPLAY CFSTRUCT", s.Name, d) {
+		if d := parseDefinition(o); firstOccurrence(r, seen, "DISPLAY CFSTRUCT", s.Name, d) {
 			s.Defined = d
 		}
 	}
 }
 
-func definitionOf(o mqsc.Object) Definition {
+func parseDefinition(o mqsc.Object) Definition {
 	d := Definition{
 		Known:    true,
-		Level:    number(o, "CFLEVEL"),
-		Recover:  flagOf(text(o, "RECOVER")),
-		Recauto:  flagOf(text(o, "RECAUTO")),
-		Conlos:   strings.ToUpper(text(o, "CFCONLOS")),
-		Offload:  strings.ToUpper(text(o, "OFFLOAD")),
-		DSGroup:  strings.ToUpper(text(o, "DSGROUP")),
-		DSBlock:  bytesOf(text(o, "DSBLOCK")),
-		DSBufs:   number(o, "DSBUFS"),
-		DSExpand: flagOf(text(o, "DSEXPAND")),
+		Level:    attrNumber(o, "CFLEVEL"),
+		Recover:  parseFlag(attrText(o, "RECOVER")),
+		Recauto:  parseFlag(attrText(o, "RECAUTO")),
+		Conlos:   strings.ToUpper(attrText(o, "CFCONLOS")),
+		Offload:  strings.ToUpper(attrText(o, "OFFLOAD")),
+		DSGroup:  strings.ToUpper(attrText(o, "DSGROUP")),
+		DSBlock:  parseBytes(attrText(o, "DSBLOCK")),
+		DSBufs:   attrNumber(o, "DSBUFS"),
+		DSExpand: parseFlag(attrText(o, "DSEXPAND")),
 	}
 	for i, rule := range []string{"OFFLD1", "OFFLD2", "OFFLD3"} {
-		d.Rules[i] = OffloadRule{Size: bytesOf(text(o, rule+"SZ")), Threshold: number(o, rule+"TH")}
+		d.Rules[i] = OffloadRule{Size: parseBytes(attrText(o, rule+"SZ")), Threshold: attrNumber(o, rule+"TH")}
 	}
 	return d
 }
 
-// status asks for one type of DISPLAY CFSTATUS and gives the objects of that
-// type. A transcript may answer with objects of all types at once.
-func (r *reader) status(kind, what string, code finding.Code) []mqsc.Object {
-	question := "DISPLAY CFSTATUS(*)"
-	answer, ok := r.grouped(what, question+" TYPE("+kind+")", code)
+// queryCFStatus runs DISPLAY CFSTATUS and returns the objects of one TYPE. A transcript
+// may return objects of all types.
+func (r *reader) queryCFStatus(kind, subject string, code finding.Code) []mqsc.Object {
+	query := "DISPLAY CFSTATUS(*)"
+	response, ok := r.queryAny(subject, query+" TYPE("+kind+")", code)
 	if !ok {
 		return nil
 	}
 	var objects []mqsc.Object
-	for _, o := range answer.Objects {
-		if found, printed := o.Get("TYPE"); !printed || strings.EqualFold(found, kind) {
+	for _, o := range response.Objects {
+		if objectType, ok := o.Get("TYPE"); !ok || strings.EqualFold(objectType, kind) {
 			objects = append(objects, o)
 		}
 	}
@@ -95,52 +96,54 @@ func (r *reader) status(kind, what string, code finding.Code) []mqsc.Object {
 // readSummary reads CFSTATUS TYPE(SUMMARY).
 func (r *reader) readSummary() {
 	seen := map[string][]string{}
-	for _, o := range r.status("SUMMARY", "states of structures", finding.NotAnswered) {
-		s := r.structure(text(o, "CFSTATUS"))
-		if s == nil || !once(r, seen, "DISPLAY CFSTATUS TYPE(SUMMARY)", s.Name, stateOf(o)) {
+	for _, o := range r.queryCFStatus("SUMMARY", "states of structures", finding.NotAnswered) {
+		s := r.structure(attrText(o, "CFSTATUS"))
+		if s == nil || !firstOccurrence(r, seen, "DISPLAY CFSTATUS TYPE(SUMMARY)", s.Name, stableAttributes(o)) {
 			continue
 		}
-		s.Status = statusOf(text(o, "STATUS"))
-		s.Type = strings.ToUpper(text(o, "CFTYPE"))
-		s.SizeMaxKB, s.SizeUsed = number(o, "SIZEMAX"), number(o, "SIZEUSED")
-		s.EntriesMax, s.EntriesUsed = number(o, "ENTSMAX"), number(o, "ENTSUSED")
-		s.OffloadUse = strings.ToUpper(text(o, "OFFLDUSE"))
+		s.Status = parseStatus(attrText(o, "STATUS"))
+		s.Type = strings.ToUpper(attrText(o, "CFTYPE"))
+		s.SizeMaxKB, s.SizeUsed = attrNumber(o, "SIZEMAX"), attrNumber(o, "SIZEUSED")
+		s.EntriesMax, s.EntriesUsed = attrNumber(o, "ENTSMAX"), attrNumber(o, "ENTSUSED")
+		s.OffloadUse = strings.ToUpper(attrText(o, "OFFLDUSE"))
 		s.FailedAt = failedAt(o)
 	}
 }
 
-// stateOf gives what two displays of a structure must have in common. How much of it
-// is used changes from one moment to the next.
-func stateOf(o mqsc.Object) []string {
+// stableAttributes returns the values that must agree when a structure is reported twice.
+// Usage figures are excluded because they change constantly.
+func stableAttributes(o mqsc.Object) []string {
 	var values []string
 	for _, name := range []string{"STATUS", "CFTYPE", "OFFLDUSE", "SIZEMAX", "ENTSMAX", "FAILDATE", "FAILTIME"} {
-		values = append(values, strings.ToUpper(text(o, name)))
+		values = append(values, strings.ToUpper(attrText(o, name)))
 	}
 	return values
 }
 
-func failedAt(o mqsc.Object) mq.Stamp { return stampOf(text(o, "FAILDATE"), text(o, "FAILTIME")) }
+func failedAt(o mqsc.Object) mq.Stamp {
+	return parseDateTime(attrText(o, "FAILDATE"), attrText(o, "FAILTIME"))
+}
 
 // readBackups reads CFSTATUS TYPE(BACKUP).
 func (r *reader) readBackups() {
 	seen := map[string]Backup{}
-	for _, o := range r.status("BACKUP", "backups", finding.NotAnswered) {
-		s := r.structure(text(o, "CFSTATUS"))
+	for _, o := range r.queryCFStatus("BACKUP", "backups", finding.NotAnswered) {
+		s := r.structure(attrText(o, "CFSTATUS"))
 		if s == nil {
 			continue
 		}
 		backup := Backup{
 			Known:        true,
-			Status:       statusOf(text(o, "STATUS")),
-			QueueManager: text(o, "QMNAME"),
-			EndedAt:      stampOf(text(o, "BKUPDATE"), text(o, "BKUPTIME")),
-			SizeMB:       number(o, "BKUPSIZE"),
-			Start:        positionOf(text(o, "BKUPSRBA")),
-			End:          positionOf(text(o, "BKUPERBA")),
+			Status:       parseStatus(attrText(o, "STATUS")),
+			QueueManager: attrText(o, "QMNAME"),
+			EndedAt:      parseDateTime(attrText(o, "BKUPDATE"), attrText(o, "BKUPTIME")),
+			SizeMB:       attrNumber(o, "BKUPSIZE"),
+			Start:        parsePosition(attrText(o, "BKUPSRBA")),
+			End:          parsePosition(attrText(o, "BKUPERBA")),
 			Logs:         o.List("LOGS"),
 			FailedAt:     failedAt(o),
 		}
-		if once(r, seen, "DISPLAY CFSTATUS TYPE(BACKUP)", s.Name, backup) {
+		if firstOccurrence(r, seen, "DISPLAY CFSTATUS TYPE(BACKUP)", s.Name, backup) {
 			s.Backup = backup
 		}
 	}
@@ -148,15 +151,112 @@ func (r *reader) readBackups() {
 
 // readConnections reads CFSTATUS TYPE(CONNECT), one row for each queue manager.
 func (r *reader) readConnections() {
-	for _, o := range r.status("CONNECT", "connections to structures", finding.NotChecked) {
-		s, name := r.structure(text(o, "CFSTATUS")), text(o, "QMNAME")
+	for _, o := range r.queryCFStatus("CONNECT", "connections to structures", finding.NotChecked) {
+		s, name := r.structure(attrText(o, "CFSTATUS")), attrText(o, "QMNAME")
 		if s == nil || name == "" {
 			continue
 		}
-		c := StructureConnection{Structure: s.Name, Member: name, Image: text(o, "SYSNAME"), Status: statusOf(text(o, "STATUS")), FailedAt: failedAt(o)}
+		c := StructureConnection{Structure: s.Name, Member: name, Image: attrText(o, "SYSNAME"), Status: parseStatus(attrText(o, "STATUS")), FailedAt: failedAt(o)}
 		s.Connections = append(s.Connections, c)
 		if m := r.members[name]; m != nil {
 			m.Connections = append(m.Connections, c)
 		}
 	}
+}
+
+// groupNameLength is the length to which the group name is padded with @ in a coupling
+// facility structure name (DEFINE CFSTRUCT).
+const groupNameLength = 4
+
+// ExternalName returns the coupling facility's name for a structure of a group.
+func ExternalName(group, structure string) string {
+	return group + strings.Repeat("@", max(0, groupNameLength-len(group))) + structure
+}
+
+var (
+	xcfField      = regexp.MustCompile(`^[ ]*([A-Z][A-Z /]*?)[ ]*:[ ]*(.*?)[ ]*$`)
+	xcfSize       = regexp.MustCompile(`^([0-9]+)[ ]*([KMG])B?$`)
+	xcfConnection = regexp.MustCompile(`^[ ]*(CSQ[A-Z0-9@#$]{1,13})[ ]+[0-9A-F]{1,3}[ ]+[0-9A-F]{8}\b`)
+)
+
+// readAllocations queries XCF for every structure.
+func (r *reader) readAllocations() {
+	names := []string{AdminStructure}
+	for name := range r.structures {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	var missing []mq.Question
+	var lastErr error
+	for _, name := range names {
+		external := ExternalName(r.target.Name, name)
+		text := "D XCF,STR,STRNAME=" + external
+		body, err := r.query(mq.MVS, r.target.Name, text)
+		if err != nil {
+			lastErr = err
+			missing = append(missing, mq.Question{Language: mq.MVS, QueueManager: r.target.Name, Text: text})
+			continue
+		}
+		for _, allocation := range parseXCF(body) {
+			if allocation.Name == external && !slices.ContainsFunc(r.group.Allocated, func(a Allocation) bool { return a.Name == external }) {
+				r.group.Allocated = append(r.group.Allocated, allocation)
+			}
+		}
+	}
+	r.reportUnanswered(finding.NotChecked, "allocation of structures in the coupling facility", missing, lastErr)
+}
+
+// parseXCF parses the response to D XCF,STR,STRNAME= (IXC360I), which may describe
+// several structures.
+func parseXCF(body []byte) []Allocation {
+	var all []Allocation
+	for _, line := range mqsc.ConsoleLines(body) {
+		text := strings.ToUpper(line.Text)
+		if match := xcfConnection.FindStringSubmatch(text); match != nil && len(all) > 0 {
+			last := &all[len(all)-1]
+			last.Connections = append(last.Connections, match[1])
+			continue
+		}
+		match := xcfField.FindStringSubmatch(text)
+		if match == nil {
+			continue
+		}
+		if match[1] == "STRNAME" {
+			all = append(all, Allocation{Name: match[2]})
+		} else if len(all) > 0 {
+			all[len(all)-1].setField(match[1], match[2])
+		}
+	}
+	return all
+}
+
+func (a *Allocation) setField(name, value string) {
+	switch name {
+	case "STATUS":
+		if a.Status == "" {
+			a.Status = value
+		}
+	case "POLICY SIZE":
+		a.PolicyKB = parseKilobytes(value)
+	case "ACTUAL SIZE":
+		a.SizeKB = parseKilobytes(value)
+	case "CFNAME":
+		a.Facility = value
+	case "DUPLEX":
+		a.Duplexed = No
+		if strings.HasPrefix(value, "ENABLED") || strings.HasPrefix(value, "ALLOWED") {
+			a.Duplexed = Yes
+		}
+	}
+}
+
+// parseKilobytes parses a size such as "524288 K", "512 M" or "1 G".
+func parseKilobytes(text string) Number {
+	match := xcfSize.FindStringSubmatch(text)
+	if match == nil {
+		return Number{}
+	}
+	size := parseNumber(match[1])
+	size.Value <<= map[string]uint{"K": 0, "M": 10, "G": 20}[match[2]]
+	return size
 }

@@ -8,36 +8,36 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// readUsage reads DISPLAY USAGE TYPE(DATASET) of every member. What failed, broke
-// off or contradicts itself counts as not told: a row that is not there would
-// say that nothing is needed.
+// readUsage reads DISPLAY USAGE TYPE(DATASET) of every member. A failed, truncated or
+// inconsistent report is rejected, because a missing row would mean that no log is
+// needed.
 func (r *reader) readUsage() {
 	const question = "DISPLAY USAGE TYPE(DATASET)"
-	for name, reply := range r.each("from where on logs are needed", question) {
-		usage, err := usageOf(reply)
+	for name, reply := range r.queryEach("oldest required log positions", question) {
+		usage, err := parseUsage(reply)
 		if err != nil {
-			r.open(finding.FactsUnreadable, "MQSC %s: %s: %v", name, question, err)
+			r.addFinding(finding.FactsUnreadable, "MQSC %s: %s: %v", name, question, err)
 			continue
 		}
 		r.members[name].Usage = usage
 	}
 }
 
-// usageOf reads CSQI070I, CSQI024I and CSQI025I. Shown again they must be alike:
-// of two places nobody can say which one holds.
-func usageOf(reply mqsc.Reply) (LogUsage, error) {
+// parseUsage parses CSQI070I, CSQI024I and CSQI025I. A repeated message must have the
+// same values.
+func parseUsage(reply mqsc.Reply) (LogUsage, error) {
 	if reply.Failed {
 		return LogUsage{}, errors.New("the command failed")
 	}
 	var all LogUsage
 	seen := map[string]LogUsage{}
 	for _, message := range reply.Messages {
-		part, id, err := usagePart(message)
+		part, id, err := parseUsageMessage(message)
 		if err != nil {
 			return LogUsage{}, err
 		}
-		if before, again := seen[id]; again && before != part {
-			return LogUsage{}, fmt.Errorf("%s is shown twice, and not alike", message.ID)
+		if previous, duplicate := seen[id]; duplicate && previous != part {
+			return LogUsage{}, fmt.Errorf("%s is reported twice with different values", message.ID)
 		}
 		seen[id] = part
 		switch id {
@@ -52,32 +52,33 @@ func usageOf(reply mqsc.Reply) (LogUsage, error) {
 	return all, nil
 }
 
-// The messages of which the report consists, without their severity letter.
+// IDs of the report's messages, without the severity letter.
 const (
 	restartMessage = "CSQI024"
 	offlineMessage = "CSQI025"
 	usageMessage   = "CSQI070"
 )
 
-// usagePart reads one message; its id is empty when it is none of the report.
-func usagePart(message mqsc.Message) (part LogUsage, id string, err error) {
+// parseUsageMessage parses one message. id is empty if the message is not part of the
+// report.
+func parseUsageMessage(message mqsc.Message) (part LogUsage, id string, err error) {
 	switch {
 	case message.Is(restartMessage):
-		return LogUsage{Restart: positionOf(message.RestartRBA())}, restartMessage, nil
+		return LogUsage{Restart: parsePosition(message.RestartRBA())}, restartMessage, nil
 	case message.Is(offlineMessage):
-		return LogUsage{RestartOffline: positionOf(message.RestartRBA()), HasOffline: true}, offlineMessage, nil
+		return LogUsage{RestartOffline: parsePosition(message.RestartRBA()), HasOffline: true}, offlineMessage, nil
 	case message.Is(usageMessage):
-		part, err = usageRows(message)
+		part, err = parseUsageRows(message)
 		return part, usageMessage, err
 	}
 	return LogUsage{}, "", nil
 }
 
-// usageRows reads the rows of CSQI070I. That one is not there says that nothing
-// needs a log only when the report goes on to its end.
-func usageRows(report mqsc.Message) (LogUsage, error) {
+// parseUsageRows parses CSQI070I. The report must have its end line, because an absent
+// row means that no log is needed.
+func parseUsageRows(report mqsc.Message) (LogUsage, error) {
 	if !report.Ended() {
-		return LogUsage{}, fmt.Errorf("the report %s breaks off: its end line is not there", report.ID)
+		return LogUsage{}, fmt.Errorf("report %s is truncated: its end line is missing", report.ID)
 	}
 	rows, err := report.DataSetRows()
 	if err != nil {
@@ -87,17 +88,17 @@ func usageRows(report mqsc.Message) (LogUsage, error) {
 	seen := map[string]mqsc.DataSetUse{}
 	for _, row := range rows {
 		use := row.Use
-		if before, again := seen[row.Kind]; again && before != use {
-			return LogUsage{}, fmt.Errorf("the oldest log for a %s is shown twice, and not alike", row.Kind)
+		if previous, duplicate := seen[row.Kind]; duplicate && previous != use {
+			return LogUsage{}, fmt.Errorf("the oldest log for a %s is reported twice with different values", row.Kind)
 		}
 		seen[row.Kind] = use
 		switch row.Kind {
 		case mqsc.OldestUnit:
-			u.Unit = LogNeed{positionOf(use.From), use.DataSet, true}
+			u.Unit = LogNeed{parsePosition(use.From), use.DataSet, true}
 		case mqsc.OldestPageSet:
-			u.PageSets = LogNeed{positionOf(use.From), use.DataSet, true}
+			u.PageSets = LogNeed{parsePosition(use.From), use.DataSet, true}
 		case mqsc.OldestStructure:
-			u.Structures = LRSNNeed{lrsnOf(use.From), use.DataSet, true}
+			u.Structures = LRSNNeed{parseLRSN(use.From), use.DataSet, true}
 		}
 	}
 	return u, nil

@@ -1,102 +1,167 @@
 package archives
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Wanted are the facts of a group that Of needs.
-const Wanted = zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.Usage | zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Notes | zos.Holds
+// RequiredData selects the data that [Build] needs.
+const Wanted = /*rename:Wanted:RequiredData*/ zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.Usage | zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Notes | zos.Holds
 
-// Rules say which backups of the page sets count.
+// Rules determine for which page set backups the log is retained.
 type Rules struct {
-	// Generations is how many page set backups of each member the site keeps,
-	// newest first; 0: every one that was noted and not ended.
+	// Generations is the number of page set backups that the site keeps per member. 0
+	// means every backup that was noted and not ended.
 	Generations int
-	// Spare counts one generation more. If Generations is 0, that is the ended
-	// backup before the oldest one that is kept.
+	// Spare retains one more generation. If Generations is 0, that is the ended backup
+	// before the oldest one that is kept.
 	Spare bool
 }
 
-// Most is how many page set backups of a member count; 0: all that are noted.
-func (r Rules) Most() int {
+// MaxBackups returns the number of page set backups per member to retain log for, or 0
+// for all.
+func (r Rules) Most /*rename:Most:MaxBackups*/ () int {
 	if r.Generations > 0 && r.Spare {
 		return r.Generations + 1
 	}
 	return r.Generations
 }
 
-// Facts are the archive logs of a group.
+// Facts describes the archive logs of a group.
 type Facts struct {
-	Logs []Log // of each member, by name
-	// Frozen is why nothing goes on any member: a structure that can't be
-	// recovered from backups that are known, a BSDS that was not read, or what is
-	// critical of the group's answers. All of them are critical.
+	Logs []Log // one per member, sorted by name
+	// Frozen holds the critical findings that block deletion on all members, such as a
+	// structure without a usable backup or an unread BSDS.
 	Frozen []finding.Finding
 }
 
-// Log is what is known of the archive logs of one member.
+// Log describes the archive logs of one member.
 type Log struct {
 	Member string
-	// Inventory is what the rule decides from. Frozen, and what keeps this
-	// member's log alone, is among Inventory.Open. It has no segments where the
-	// BSDS was not read.
+	// Inventory is the input to core/recovery. Inventory.Open includes Facts.Frozen and
+	// the findings about this member. There are no segments if the BSDS was not read.
 	Inventory recovery.Inventory
-	// DataSets are one for each of Inventory.Segments: the archive data sets of the
-	// BSDS, but for those that are not known to be readable while active logs have
-	// their range.
+	// DataSets parallels Inventory.Segments. It omits archive data sets that are not
+	// known to be readable if active logs still cover their range.
 	DataSets []DataSet
-	// Strays are catalogued under the prefixes of the member's archives, by names
-	// of archive logs or of the BSDS copies beside them, and belong to no archive
-	// log of a BSDS of the group: MQ does not read them, and mqhk leaves them alone.
-	// There are none while a BSDS of the group was not read.
+	// Strays are data sets under the member's archive prefixes that are named like
+	// archive logs or BSDS copies but belong to no BSDS entry in the group. MQ does not
+	// read them and mqhk does not touch them. Strays is empty unless every member's BSDS
+	// was read.
 	Strays []idcams.NonVSAM
-	// Uncatalogued are in the BSDS, which does not say that they are not catalogued,
-	// and the catalog does not have them.
+	// Uncatalogued lists archive logs that are missing from the catalog although the BSDS
+	// does not mark them as uncatalogued.
 	Uncatalogued []bsds.Log
 }
 
-// DataSet is an archive data set of the BSDS with what the catalog has of it; all
-// of its volumes. What else stands in the line has none of that: the active logs as
-// its end, and a hole, which has no name.
+// DataSet is an archive data set, with all its volumes and its catalog entry. The entries
+// for the active logs and for gaps have only Log set, and a gap has no name.
 type DataSet struct {
 	bsds.Log
-	Copy     int             // 1 or 2; 0: the active logs, or a hole
-	Other    int             // index in DataSets of the other copy of the same range; -1: there is none that can be read
-	Entry    *idcams.NonVSAM // nil: not catalogued, or the catalog was not asked
+	Copy     int             // 1 or 2; 0 for the active logs or a gap
+	Other    int             // index of a readable other copy of the same range, or -1
+	Entry    *idcams.NonVSAM // nil if not catalogued or not looked up
 	Tape     idcams.Answer
 	Migrated bool
 	Expires  idcams.Expiration
-	// Needed: a recovery may read it, by what is known of needs. While something is
-	// not known (Inventory.Open) others may be needed too.
+	// Needed reports whether a recovery may read the data set. While Inventory.Open has
+	// findings, other data sets may be needed too.
 	Needed bool
 }
 
-// Of gives the archive logs of a group. It is pure: what could not be learned is
-// a finding, and keeps everything that it might need.
+// Build returns the archive log inventories of a group. It performs no I/O. Missing data
+// becomes a finding that blocks the deletion of all logs it might affect.
 //
-// What goes by these inventories is decided under [recovery.Conservative]; nothing
-// on z/OS saves a piece that a recovery still reads, so that a weaker promise is
-// only reported (Inventory.Weakest).
-func Of(g *zos.Group, rules Rules) Facts {
+// The inventories are evaluated under [recovery.Conservative], because no store holds
+// z/OS logs. A weaker strategy is only reported (Inventory.Weakest).
+func Of /*rename:Of:Build*/ (g *zos.Group, rules Rules) Facts {
 	b := newBuilder(g, rules)
-	b.readSince()
-	for _, l := range b.lines {
-		if l.logs != nil && l.member.Status.Down() && !l.member.Usage.Known {
+	b.addStructureNeeds()
+	for _, l := range b.members {
+		if l.logMap != nil && l.member.Status.Down() && !l.member.Usage.Known {
 			l.needRestartWhileStopped(g)
 			continue
 		}
-		l.needsOfToday()
+		l.addUsageNeeds()
 	}
 	b.addNotes()
 	b.addHolds()
-	facts := Facts{Frozen: b.frozen, Logs: make([]Log, len(b.lines))}
-	for i, l := range b.lines {
-		facts.Logs[i] = l.done(g, b.frozen)
+	facts := Facts{Frozen: b.frozen, Logs: make([]Log, len(b.members))}
+	for i, l := range b.members {
+		facts.Logs[i] = l.finish(g, b.frozen)
 	}
 	b.findStrays(facts.Logs)
 	return facts
+}
+
+// builder holds the state of one call to Build.
+type builder struct {
+	group   *zos.Group
+	rules   Rules
+	maps    *logmap.Group
+	members []*memberLog
+	byName  map[string]*memberLog
+	frozen  []finding.Finding
+}
+
+func newBuilder(g *zos.Group, rules Rules) *builder {
+	b := &builder{group: g, rules: rules, maps: logmap.NewGroup(g), byName: make(map[string]*memberLog, len(g.Members)), frozen: logmap.Doubts(g)}
+	for i := range g.Members {
+		m := &g.Members[i]
+		l := &memberLog{member: m}
+		b.members = append(b.members, l)
+		b.byName[m.Name] = l
+		if m.BSDS == nil {
+			b.freeze(finding.BSDSUnread, "the BSDS of %s was not read", m.Name)
+			continue
+		}
+		l.logMap = b.maps.Members[m.Name]
+		l.buildSegments()
+	}
+	return b
+}
+
+// freeze adds a finding that blocks deletion on all members.
+func (b *builder) freeze(code finding.Code, format string, args ...any) {
+	if f := finding.About(b.group.Name, code, format, args...); !slices.Contains(b.frozen, f) {
+		b.frozen = append(b.frozen, f)
+	}
+}
+
+func (l *memberLog) finish(g *zos.Group, frozen []finding.Finding) Log {
+	log := Log{Member: l.member.Name, DataSets: l.dataSets, Uncatalogued: l.uncatalogued}
+	log.Inventory = recovery.Inventory{
+		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, Weakest: recovery.Conservative,
+		Segments: l.segments, Needs: l.needs, Open: slices.Concat(frozen, l.findings),
+	}
+	first := len(l.segments)
+	for _, need := range l.needs {
+		if need.Kind != recovery.Hold {
+			first = min(first, l.firstStartingAt(need.From))
+		}
+	}
+	for i := first; i < len(l.dataSets); i++ {
+		l.dataSets[i].Needed = l.dataSets[i].Copy > 0
+	}
+	return log
+}
+
+// incarnation identifies the log that the positions refer to. It changes if the BSDS is
+// replaced or converted (CSQJUCNV).
+func (l *memberLog) incarnation(g *zos.Group) string {
+	if l.logMap == nil {
+		return ""
+	}
+	name := l.member.Name
+	if !g.Standalone {
+		name += " of " + g.Name
+	}
+	return fmt.Sprintf("%s, BSDS %s version %d", name, l.logMap.Print.DataSet, l.logMap.Print.Version)
 }

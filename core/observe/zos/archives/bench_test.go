@@ -7,9 +7,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// BenchmarkOf makes the facts of the largest group that is asked for: 32 members
-// with 1000 archives in two copies, 63 structures. It has 200 ms.
-func BenchmarkOf(b *testing.B) {
+// BenchmarkBuild uses the largest supported group: 32 members with 1000 archives in two
+// copies, and 63 structures. The goal is 200 ms.
+func BenchmarkBuild(b *testing.B) {
 	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 1000, LogSize: 32 << 10})
 	zostest.NotePageSets(&g, 20)
 	b.ReportAllocs()

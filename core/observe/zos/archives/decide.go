@@ -23,7 +23,7 @@ func RulesFor(strategy recovery.Strategy, generations int) Rules {
 // Operation is a way to remove an archive log from primary storage.
 type Operation uint8
 
-// The operations.
+// Operations.
 const (
 	Delete  Operation = iota // IDCAMS DELETE
 	Migrate                  // DFSMShsm HMIGRATE
@@ -48,16 +48,16 @@ const (
 	ReasonRetentionUnknown = "retention-not-known"
 )
 
-// Decide gives the verdict [recovery.Delete] to every data set that op may be
-// applied to. The archive plugin and the host's deletion guard both use it.
+// Decide assigns the verdict [recovery.Delete] to every data set that op may be applied
+// to. The archive plugin and the agent's deletion guard both use it.
 //
-// All strategies decide like conservative, because no store holds z/OS logs. A
-// critical finding about any member, including one in extra, blocks all members:
-// RECOVER CFSTRUCT reads all their logs.
+// All strategies decide like conservative, because no store holds z/OS logs. A critical
+// finding about any member, including one in extra, blocks all members: RECOVER CFSTRUCT
+// reads all their logs.
 //
-// The caller must restrict a run to one copy and then apply promise.MaxDeletes.
-func (f Facts) Decide(g *zos.Group, promise recovery.Promise, op Operation, extra []finding.Finding) recovery.Decision {
-	effective := promise
+// The caller must restrict a run to one copy and then apply rule.MaxDeletes.
+func (f Facts) Decide(g *zos.Group, rule recovery.Promise, op Operation, extra []finding.Finding) recovery.Decision {
+	effective := rule
 	if effective.Strategy != recovery.NoStrategy {
 		effective.Strategy = recovery.Conservative
 	}
@@ -77,12 +77,12 @@ func (f Facts) Decide(g *zos.Group, promise recovery.Promise, op Operation, extr
 				m.Verdicts[i] = f.Logs[log].DataSets[i].restrict(verdict, op, g.Now.Time)
 			}
 		}
-		decision.Findings = append(checkShare(m.Inventory, m.Verdicts, promise.MaxPercent), decision.Findings...)
+		decision.Findings = append(checkShare(m.Inventory, m.Verdicts, rule.MaxPercent), decision.Findings...)
 	}
 	if more := critical(decision.Findings); len(more) > 0 {
 		decision.Managers = recovery.Decide(f.inventories(slices.Concat(blocking, more)), effective).Managers
 	}
-	decision.Promise = promise
+	decision.Promise = rule
 	return decision
 }
 
@@ -132,24 +132,24 @@ func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time
 	if verdict.Kind != recovery.Delete {
 		return recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Why: "it must be saved first, and z/OS has no store for archive logs: " + verdict.Why}
 	}
-	reason, why := d.storageRestriction(op)
+	reason, detail := d.storageRestriction(op)
 	if reason == "" && op == Delete {
-		reason, why = retention(d.Expires, now)
+		reason, detail = retention(d.Expires, now)
 	}
 	if reason == "" {
 		return verdict
 	}
-	return recovery.Verdict{Kind: recovery.Keep, Reason: reason, Why: "no recovery needs it; " + why}
+	return recovery.Verdict{Kind: recovery.Keep, Reason: reason, Why: "no recovery needs it; " + detail}
 }
 
 // storageRestriction explains why the data set's location rules out op. The
 // results are empty if it does not.
-func (d *DataSet) storageRestriction(op Operation) (reason, why string) {
+func (d *DataSet) storageRestriction(op Operation) (reason, detail string) {
 	switch {
 	case d.Entry == nil || d.Copy < 1:
-		return ReasonNotCatalogued, "the catalog shows no entry of it"
+		return ReasonNotCatalogued, "it has no catalog entry"
 	case d.Migrated && op == Migrate:
-		return ReasonMigrated, "DFSMShsm has moved it already"
+		return ReasonMigrated, "DFSMShsm has already migrated it"
 	case d.Migrated:
 	case d.Tape == idcams.Yes:
 		return ReasonTape, "it is on tape, which the tape management system frees when it expires; a delete would only uncatalog it"
@@ -161,7 +161,7 @@ func (d *DataSet) storageRestriction(op Operation) (reason, why string) {
 
 // retention explains why an expiration date rules out DELETE NOPURGE. The results
 // are empty if it does not. A data set can be deleted on the day it expires.
-func retention(e idcams.Expiration, now time.Time) (reason, why string) {
+func retention(e idcams.Expiration, now time.Time) (reason, detail string) {
 	year, month, day := now.Date()
 	switch {
 	case !e.Known:
@@ -172,7 +172,7 @@ func retention(e idcams.Expiration, now time.Time) (reason, why string) {
 	case now.IsZero():
 		return ReasonRetentionUnknown, "the system date is unknown, and it expires on " + e.Day.Format(time.DateOnly)
 	case e.Day.After(time.Date(year, month, day, 0, 0, 0, 0, time.UTC)):
-		return ReasonRetained, "it may be deleted from " + e.Day.Format(time.DateOnly) + " on"
+		return ReasonRetained, "it is retained until " + e.Day.Format(time.DateOnly)
 	}
 	return "", ""
 }

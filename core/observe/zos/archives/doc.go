@@ -1,18 +1,23 @@
-// Package archives turns the facts of a queue-sharing group into the inventories
-// of its members' archive logs, from which core/recovery decides.
+// Package archives builds the inventories of the archive logs of a queue-sharing group,
+// which core/recovery uses to decide what can be deleted.
 //
-// A piece of log is a range of RBAs of one member, kept in one or two archive
-// data sets; each data set is a segment, and the two copies of a range lie beside
-// each other in the line. A recovery reads either. The active logs are the end of
-// the line, and what no log data set has is a hole in it.
+// Each RBA range of a member's log is stored in one or two archive data sets, and a
+// recovery can read either. Each data set is a segment, and the copies of a range are
+// adjacent. The active logs form the last segment. A range that no data set covers is a
+// gap.
 //
-// What has to stay is what the manual names ("How long do I need to keep archive
-// logs", q006070_, csq849a), each as a need of its own with where a person looks it
-// up: the restart point of a member and its oldest unit of work, the place noted
-// with each copy of its page sets, the images of structures and the logs of all
-// members since, recovery sets that were shipped, and holds. An RBA counts in the
-// log of its own member alone; an LRSN in those of all, each by its own BSDS.
+// The retention requirements follow IBM's "How long do I need to keep archive logs"
+// (topics q006070_ and csq849a). Each is a separate required range with its source:
 //
-// What is missing, or contradicts another fact, keeps everything that it might need,
-// and a finding says so: of one member where it concerns that alone, else of all.
+//   - a member's restart point and oldest unit of work;
+//   - the RBA noted with each page set backup;
+//   - structure backups, and the logs of all members since then;
+//   - recovery sets shipped to another site;
+//   - operator holds.
+//
+// An RBA applies only to its own member's log. An LRSN applies to every member and is
+// located through that member's BSDS.
+//
+// Missing or contradictory data causes a finding that blocks deletion on the affected
+// member, or on all members if it concerns the group.
 package archives

@@ -11,115 +11,115 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// where tells where a place of the log is in a line.
-type where uint8
+// location describes where an RBA lies relative to a member's segments.
+type location uint8
 
 const (
-	nowhere where = iota // it can't be compared with the BSDS
-	within               // in a segment, or before the first one in an active log
-	before               // before everything that the BSDS knows
-	after                // behind everything that it knows
+	incomparable location = iota // not comparable with the BSDS
+	withinLog                    // in a segment, or in an active log before the first segment
+	beforeLog                    // before the oldest log in the BSDS
+	afterLog                     // after the newest log in the BSDS
 )
 
-// locate gives the index of the oldest segment that has to stay for a place of the
-// log: the first that does not end before it.
-func (l *line) locate(rba bsds.RBA) (int, where) {
+// locate returns the index of the oldest segment needed to read the log from rba.
+func (l *memberLog) locate(rba bsds.RBA) (int, location) {
 	if !rba.Known() || rba.Width() != l.width || len(l.segments) == 0 {
-		return 0, nowhere
+		return 0, incomparable
 	}
 	p := position(rba)
-	at := l.first(p)
+	index := l.firstEndingAt(p)
 	switch {
 	case p < l.oldest:
-		return 0, before
-	case at == len(l.tops):
-		return at, after
+		return 0, beforeLog
+	case index == len(l.maxEnds):
+		return index, afterLog
 	}
-	return at, within
+	return index, withinLog
 }
 
-// first gives the index of the first segment that does not end before a place.
-func (l *line) first(p recovery.Position) int {
-	return sort.Search(len(l.tops), func(i int) bool { return l.tops[i] >= p })
+// firstEndingAt returns the index of the first segment that ends at or after p.
+func (l *memberLog) firstEndingAt(p recovery.Position) int {
+	return sort.Search(len(l.maxEnds), func(i int) bool { return l.maxEnds[i] >= p })
 }
 
-// needFrom is a need that begins with the segment at an index.
-func (l *line) needFrom(kind recovery.NeedKind, at int, source string) {
+// needFromIndex adds a required range that starts at a segment. An index of -1 means
+// before all segments.
+func (l *memberLog) needFromIndex(kind recovery.NeedKind, index int, source string) {
 	need := recovery.Need{Kind: kind, Source: source}
-	if at >= 0 && at < len(l.segments) {
-		need.From, need.Name = l.segments[at].From, l.segments[at].ID.Name
+	if index >= 0 && index < len(l.segments) {
+		need.From, need.Name = l.segments[index].From, l.segments[index].ID.Name
 	}
 	l.needs = append(l.needs, need)
 }
 
-// need adds the need of a place that the member itself named. One before
-// everything that the BSDS knows is lost, and core/recovery says so.
-func (l *line) need(kind recovery.NeedKind, rba bsds.RBA, source string) {
-	switch at, found := l.locate(rba); found {
-	case within:
-		l.needFrom(kind, at, source)
-	case before:
-		l.needFrom(kind, -1, source)
+// needFromRBA adds a required range that starts at an RBA. If the RBA is older than the
+// BSDS, core/recovery reports the log as lost.
+func (l *memberLog) needFromRBA(kind recovery.NeedKind, rba bsds.RBA, source string) {
+	switch index, loc := l.locate(rba); loc {
+	case withinLog:
+		l.needFromIndex(kind, index, source)
+	case beforeLog:
+		l.needFromIndex(kind, -1, source)
 	default:
-		l.misplaced(rba, found, source)
+		l.reportUnlocated(rba, loc, source)
 	}
 }
 
-// misplaced says why a place of the log can't be found in the BSDS.
-func (l *line) misplaced(rba bsds.RBA, found where, source string) {
+// reportUnlocated explains why an RBA was not found in the BSDS.
+func (l *memberLog) reportUnlocated(rba bsds.RBA, loc location, source string) {
 	switch {
 	case len(l.segments) == 0:
-		l.say(finding.MarkUnreadable, "%s can't be placed: the BSDS shows no log that could be used", source)
-	case found == after:
-		l.say(finding.MarkUnreadable, "%s lies behind all that the BSDS knows: it is of another log, or the print is older than that; print it again (CSQJU004)", source)
+		l.addFinding(finding.MarkUnreadable, "cannot locate %s: the BSDS lists no usable log", source)
+	case loc == afterLog:
+		l.addFinding(finding.MarkUnreadable, "%s is after the newest log in the BSDS: it belongs to another "+
+			"log, or the BSDS listing is out of date; run CSQJU004 again", source)
 	case !rba.Known():
-		l.say(finding.MarkUnreadable, "%s gives no RBA", source)
+		l.addFinding(finding.MarkUnreadable, "%s has no RBA", source)
 	default:
-		l.say(finding.PositionsDiffer, "%s has %d bytes, and the RBAs of the BSDS have %d", source, rba.Width(), l.width)
+		l.addFinding(finding.PositionsDiffer, "%s has %d bytes, but the RBAs in the BSDS have %d", source, rba.Width(), l.width)
 	}
 }
 
-// hold keeps everything of a member.
-func (l *line) hold(source string) { l.needFrom(recovery.Hold, -1, source) }
+// hold holds the member's whole log.
+func (l *memberLog) hold(source string) { l.needFromIndex(recovery.Hold, -1, source) }
 
-// needsOfToday adds what a member itself says that it needs (DISPLAY USAGE
-// TYPE(DATASET)).
-func (l *line) needsOfToday() {
+// addUsageNeeds adds the requirements that DISPLAY USAGE TYPE(DATASET) reports.
+func (l *memberLog) addUsageNeeds() {
 	usage := l.member.Usage
-	if l.logs == nil {
+	if l.logMap == nil {
 		return
 	}
 	l.needRestart()
 	if unit := usage.Unit; unit.Printed && !unit.From.Zero() {
-		l.need(recovery.UnitOfWork, unit.From, fmt.Sprintf("CSQI070I oldest active unit of work %s", unit.From))
+		l.needFromRBA(recovery.UnitOfWork, unit.From, fmt.Sprintf("CSQI070I oldest active unit of work %s", unit.From))
 	}
-	// Today's row counts, and is no bound: a page set that is restored needs the log
-	// from the place on that was noted with its copy (trap 12).
+	// This row covers only the current page sets. A restored page set needs the log from
+	// the RBA noted with its backup; see addPageSetBackup.
 	if sets := usage.PageSets; sets.Printed && !sets.From.Zero() {
-		l.need(recovery.PageSet, sets.From, fmt.Sprintf("CSQI070I page set recovery %s", sets.From))
+		l.needFromRBA(recovery.PageSet, sets.From, fmt.Sprintf("CSQI070I page set recovery %s", sets.From))
 	}
 }
 
-// needRestart adds the restart point: the older of CSQI024I and, where page sets
-// are offline, CSQI025I (manual topic csq849a, trap 13).
-func (l *line) needRestart() {
+// needRestart adds the restart point: the older of CSQI024I and, if page sets are
+// offline, CSQI025I (IBM topic csq849a).
+func (l *memberLog) needRestart() {
 	usage := l.member.Usage
 	if !usage.Known || !usage.Restart.Known() || usage.Restart.Zero() {
-		l.say(finding.MarkMissing, "the restart RBA is not known: DISPLAY USAGE TYPE(DATASET) does not show it (CSQI024I, CSQI070I)")
+		l.addFinding(finding.MarkMissing, "the restart RBA is unknown: DISPLAY USAGE TYPE(DATASET) does not report it (CSQI024I, CSQI070I)")
 		return
 	}
 	rba, source := usage.Restart, "CSQI024I"
 	if usage.HasOffline {
-		order, ok := usage.RestartOffline.Compare(rba)
+		comparison, ok := usage.RestartOffline.Compare(rba)
 		switch {
 		case !ok || usage.RestartOffline.Zero():
-			l.say(finding.MarkMissing, "the restart RBA with offline page sets can't be told from CSQI025I %q beside CSQI024I %s", usage.RestartOffline, rba)
+			l.addFinding(finding.MarkMissing, "the restart RBA including offline page sets is unknown: cannot compare CSQI025I %q with CSQI024I %s", usage.RestartOffline, rba)
 			return
-		case order < 0:
+		case comparison < 0:
 			rba, source = usage.RestartOffline, "CSQI025I"
 		}
 	}
-	l.need(recovery.Restart, rba, fmt.Sprintf("%s %s", source, rba))
+	l.needFromRBA(recovery.Restart, rba, fmt.Sprintf("%s %s", source, rba))
 }
 
 // needRestartWhileStopped adds the restart requirement of a member that cannot answer
@@ -127,7 +127,7 @@ func (l *line) needRestart() {
 // work that were in flight or in doubt and for offline page sets. The BSDS shows
 // neither. A note taken from DISPLAY USAGE bounds both: each was either included in the
 // noted RBA or started after it.
-func (l *line) needRestartWhileStopped(g *zos.Group) {
+func (l *memberLog) needRestartWhileStopped(g *zos.Group) {
 	m := l.member
 	var last bsds.RBA
 	for _, c := range m.BSDS.Checkpoints {
@@ -136,15 +136,57 @@ func (l *line) needRestartWhileStopped(g *zos.Group) {
 		}
 	}
 	notes, _ := g.PageSetNotes(m.Name, 0)
-	at := slices.IndexFunc(notes, func(n zos.Note) bool { return n.FromUsage() && !g.Later(n) })
+	i := slices.IndexFunc(notes, func(n zos.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
 	switch {
 	case !last.Known():
-		l.say(finding.MarkMissing, "it is %s and its BSDS lists no checkpoint, so its restart RBA is unknown; start it", m.Status)
-	case at < 0:
-		l.say(finding.MarkMissing, "it is %s and has no page set backup note taken from DISPLAY USAGE, so its oldest unit of work is unknown; start it", m.Status)
+		l.addFinding(finding.MarkMissing, "it is %s and its BSDS lists no checkpoint, so its restart RBA is unknown; start it", m.Status)
+	case i < 0:
+		l.addFinding(finding.MarkMissing, "it is %s and has no page set backup note taken from DISPLAY USAGE, so its oldest unit of work is unknown; start it", m.Status)
 	default:
-		l.need(recovery.Restart, last, fmt.Sprintf("last checkpoint %s of the stopped queue manager", last))
-		rba := l.placeOf(notes[at])
-		l.need(recovery.UnitOfWork, rba, fmt.Sprintf("units of work in flight or in doubt are not older than %s RBA %s", notes[at], rba))
+		l.needFromRBA(recovery.Restart, last, fmt.Sprintf("last checkpoint %s of the stopped queue manager", last))
+		rba := l.noteRBA(notes[i])
+		l.needFromRBA(recovery.UnitOfWork, rba, fmt.Sprintf("units of work in flight or in doubt are not older than %s RBA %s", notes[i], rba))
 	}
+}
+
+// addHolds adds the operator holds. A hold covers the group, a member, or both copies of
+// a member's log from one data set on. Held data sets are never deleted, so an unknown
+// name is a mistake, and everything in the hold's scope is held.
+func (b *builder) addHolds() {
+	for _, sc := range b.group.Holds {
+		members := b.members
+		if l := b.byName[sc.On]; l != nil {
+			members = []*memberLog{l}
+		} else if sc.On != b.group.Name {
+			continue // not a member of this group
+		}
+		found := false
+		for _, l := range members {
+			if i := l.segmentIndex(sc.Segment); i >= 0 {
+				l.needFromIndex(recovery.Hold, i, sc.String())
+				found = true
+			}
+		}
+		if !found {
+			b.holdMembers(members, sc)
+		}
+	}
+}
+
+// holdMembers holds the whole log of each of the members.
+func (b *builder) holdMembers(members []*memberLog, sc zos.Hold) {
+	for i, l := range members {
+		if sc.Segment != "" && i == 0 {
+			l.findings = append(l.findings, finding.About(sc.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", sc, sc.Segment))
+		}
+		l.hold(sc.String())
+	}
+}
+
+// segmentIndex returns the index of the named segment, or -1.
+func (l *memberLog) segmentIndex(name string) int {
+	if name == "" {
+		return -1
+	}
+	return slices.IndexFunc(l.segments, func(s recovery.Segment) bool { return s.ID.Name == name })
 }

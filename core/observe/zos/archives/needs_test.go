@@ -4,117 +4,116 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// rule is a group that differs from the usual one, and what stays in it.
-type rule struct {
-	name   string
-	change func(g *zos.Group)
-	rules  archives.Rules
-	kept   string // the oldest archive of each member that stays; all before it go
-	said   string // codes
+// retentionCase is a modification of defaultGroup and the expected result.
+type retentionCase struct {
+	name     string
+	change   func(g *zos.Group)
+	rules    archives.Rules
+	kept     string // see oldestKept
+	findings string // see findingCodes
 }
 
-func (r rule) test(t *testing.T) {
+func (r retentionCase) run(t *testing.T) {
 	t.Run(r.name, func(t *testing.T) {
-		g := usual()
+		g := defaultGroup()
 		if r.change != nil {
 			r.change(g)
 		}
-		check(t, g, r.rules, r.kept, r.said)
+		checkRetention(t, g, r.rules, r.kept, r.findings)
 	})
 }
 
-// latePageSets makes copies of page sets by which the page sets of the usual group need little, so
-// that something else is the oldest need.
-func latePageSets(g *zos.Group) {
-	g.Notes = []zos.Note{pageSets("QMA1", 1, 12), pageSets("QMBK", 2, 12)}
+// recentPageSets moves the page set backups to the current range, so that another
+// requirement is the oldest.
+func recentPageSets(g *zos.Group) {
+	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMBK", 2, 12)}
 }
 
-// What a member itself needs of its log.
-func TestOwnNeeds(t *testing.T) {
+func TestUsageNeeds(t *testing.T) {
 	usage := func(change func(u *zos.LogUsage)) func(*zos.Group) {
 		return func(g *zos.Group) { change(&g.Members[0].Usage) }
 	}
-	tests := []rule{
-		{name: "the usual group", kept: "QMA1 5, QMBK 5"},
-		{name: "restart", change: usage(func(u *zos.LogUsage) { u.Restart = in(2) }), kept: "QMA1 2, QMBK 5"},
-		{name: "offline page sets are older (trap 13)", change: usage(func(u *zos.LogUsage) { u.RestartOffline, u.HasOffline = in(1), true }), kept: "QMA1 1, QMBK 5"},
-		{name: "offline page sets are not older", change: usage(func(u *zos.LogUsage) { u.Restart, u.RestartOffline, u.HasOffline = in(2), in(7), true }), kept: "QMA1 2, QMBK 5"},
-		{name: "offline page sets that can't be read", change: usage(func(u *zos.LogUsage) { u.HasOffline = true }), kept: "QMA1 -, QMBK 5", said: "mark-missing"},
-		{name: "the oldest unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{From: in(3), Printed: true} }), kept: "QMA1 3, QMBK 5"},
+	tests := []retentionCase{
+		{name: "default group", kept: "QMA1 5, QMBK 5"},
+		{name: "restart", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(2) }), kept: "QMA1 2, QMBK 5"},
+		{name: "offline page sets are older", change: usage(func(u *zos.LogUsage) { u.RestartOffline, u.HasOffline = rbaIn(1), true }), kept: "QMA1 1, QMBK 5"},
+		{name: "offline page sets are not older", change: usage(func(u *zos.LogUsage) { u.Restart, u.RestartOffline, u.HasOffline = rbaIn(2), rbaIn(7), true }), kept: "QMA1 2, QMBK 5"},
+		{name: "invalid offline restart RBA", change: usage(func(u *zos.LogUsage) { u.HasOffline = true }), kept: "QMA1 -, QMBK 5", findings: "mark-missing"},
+		{name: "the oldest unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{From: rbaIn(3), Printed: true} }), kept: "QMA1 3, QMBK 5"},
 		{name: "no unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{From: rba(0), Printed: true} }), kept: "QMA1 5, QMBK 5"},
-		{name: "a unit of work that can't be read", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{Printed: true} }), kept: "QMA1 -, QMBK 5", said: "mark-unreadable"},
-		{name: "page sets of today", change: usage(func(u *zos.LogUsage) { u.PageSets.From = in(4) }), kept: "QMA1 4, QMBK 5"},
-		{name: "usage not answered", change: usage(func(u *zos.LogUsage) { *u = zos.LogUsage{} }), kept: "QMA1 -, QMBK 5", said: "mark-missing"},
-		{name: "no restart RBA", change: usage(func(u *zos.LogUsage) { u.Restart = bsds.RBA{} }), kept: "QMA1 -, QMBK 5", said: "mark-missing"},
-		{name: "restart before all that is known", change: usage(func(u *zos.LogUsage) { u.Restart = rba(0x1000) }), kept: "QMA1 -, QMBK 5", said: "receiver-lost"},
-		{name: "restart behind the print of the BSDS", change: usage(func(u *zos.LogUsage) { u.Restart = in(20) }), kept: "QMA1 -, QMBK 5", said: "mark-unreadable"},
-		{name: "restart of another width", change: usage(func(u *zos.LogUsage) { u.Restart = u.Restart.Wide() }), kept: "QMA1 -, QMBK 5", said: "positions-not-comparable"},
-		{name: "the first byte of a range keeps it and no other", change: func(g *zos.Group) {
-			latePageSets(g)
+		{name: "invalid unit of work RBA", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{Printed: true} }), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "current page sets", change: usage(func(u *zos.LogUsage) { u.PageSets.From = rbaIn(4) }), kept: "QMA1 4, QMBK 5"},
+		{name: "no DISPLAY USAGE response", change: usage(func(u *zos.LogUsage) { *u = zos.LogUsage{} }), kept: "QMA1 -, QMBK 5", findings: "mark-missing"},
+		{name: "no restart RBA", change: usage(func(u *zos.LogUsage) { u.Restart = bsds.RBA{} }), kept: "QMA1 -, QMBK 5", findings: "mark-missing"},
+		{name: "restart before the oldest log", change: usage(func(u *zos.LogUsage) { u.Restart = rba(0x1000) }), kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "restart after the newest log", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(20) }), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "restart of another width", change: usage(func(u *zos.LogUsage) { u.Restart = u.Restart.Wide() }), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
+		{name: "restart at the first byte of a range", change: func(g *zos.Group) {
+			recentPageSets(g)
 			g.Members[0].Usage.Restart = rba(firstByte + 7*rangeBytes)
 		}, kept: "QMA1 7, QMBK 9"},
-		{name: "so does the last", change: func(g *zos.Group) {
-			latePageSets(g)
+		{name: "restart at the last byte of a range", change: func(g *zos.Group) {
+			recentPageSets(g)
 			g.Members[0].Usage.Restart = rba(firstByte + 8*rangeBytes - 1)
 		}, kept: "QMA1 7, QMBK 9"},
 	}
 	for _, test := range tests {
-		test.test(t)
+		test.run(t)
 	}
 }
 
-// Copies of the page sets need the log from the place that was noted with them, and
-// three log data sets before it (trap 12).
+// A page set backup needs the log from its noted RBA and the three data sets before it.
 func TestPageSetNotes(t *testing.T) {
 	add := func(notes ...zos.Note) func(*zos.Group) {
 		return func(g *zos.Group) { g.Notes = append(g.Notes, notes...) }
 	}
 	position := func(text string) func(*zos.Group) { return func(g *zos.Group) { g.Notes[0].Position = text } }
-	tests := []rule{
-		{name: "every note counts", change: add(pageSets("QMA1", 3, 6), pageSets("QMBK", 4, 7)), kept: "QMA1 3, QMBK 4"},
-		{name: "the newest alone", change: add(pageSets("QMA1", 3, 6), pageSets("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
-		{name: "the newest and one to spare", change: add(pageSets("QMA1", 3, 6), pageSets("QMA1", 4, 4), pageSets("QMBK", 5, 9)), rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 3, QMBK 5"},
-		{name: "spare of all is all", change: add(pageSets("QMA1", 3, 6)), rules: archives.Rules{Spare: true}, kept: "QMA1 3, QMBK 5"},
-		{name: "a note from the future takes nobody's place", change: add(func() zos.Note { n := pageSets("QMA1", 3, 9); n.At = began.Add(30 * 24 * time.Hour); return n }()),
+	tests := []retentionCase{
+		{name: "every note counts", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), kept: "QMA1 3, QMBK 4"},
+		{name: "the newest alone", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
+		{name: "the newest and a spare", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMA1", 4, 4), pageSetNote("QMBK", 5, 9)), rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 3, QMBK 5"},
+		{name: "spare with unlimited generations", change: add(pageSetNote("QMA1", 3, 6)), rules: archives.Rules{Spare: true}, kept: "QMA1 3, QMBK 5"},
+		{name: "a note from the future is not a generation", change: add(func() zos.Note { n := pageSetNote("QMA1", 3, 9); n.At = logStart.Add(30 * 24 * time.Hour); return n }()),
 			rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
-		{name: "fewer than three ranges before", change: add(pageSets("QMA1", 3, 2)), kept: "QMA1 -, QMBK 5"},
-		{name: "none", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", said: "page-set-backup-not-noted"},
-		{name: "no RBA", change: position(""), kept: "QMA1 -, QMBK 5", said: "mark-unreadable"},
-		{name: "no RBA but a word", change: position("yesterday"), kept: "QMA1 -, QMBK 5", said: "mark-unreadable"},
-		{name: "an RBA of eight bytes where the BSDS has six", change: position(in(8).Wide().String()), kept: "QMA1 -, QMBK 5", said: "positions-not-comparable"},
-		{name: "an RBA older than the BSDS", change: position("000000001000"), kept: "QMA1 -, QMBK 5", said: "page-set-backup-too-old"},
-		{name: "an RBA behind the BSDS", change: position("0000FF001000"), kept: "QMA1 -, QMBK 5", said: "mark-unreadable"},
-		{name: "the oldest of the three is gone already", change: func(g *zos.Group) { gone(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
-		{name: "one amid the three is gone", change: func(g *zos.Group) { gone(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", said: "receiver-lost"},
-		{name: "of a queue manager that left the group", change: add(pageSets("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
-		{name: "a kind that says nothing on z/OS", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: began, Position: in(11).String()}), kept: "QMA1 -, QMBK 5", said: "note-unplaced on-hold"},
-		{name: "saved needs nothing", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: began, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "of the whole group", change: add(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: began, Position: in(11).String()}), kept: "QMA1 -, QMBK -", said: "note-unplaced on-hold"},
+		{name: "fewer than three ranges before", change: add(pageSetNote("QMA1", 3, 2)), kept: "QMA1 -, QMBK 5"},
+		{name: "none", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", findings: "page-set-backup-not-noted"},
+		{name: "no RBA", change: position(""), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "invalid RBA", change: position("yesterday"), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "an RBA of eight bytes where the BSDS has six", change: position(rbaIn(8).Wide().String()), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
+		{name: "an RBA older than the BSDS", change: position("000000001000"), kept: "QMA1 -, QMBK 5", findings: "page-set-backup-too-old"},
+		{name: "an RBA newer than the BSDS", change: position("0000FF001000"), kept: "QMA1 -, QMBK 5", findings: "mark-unreadable"},
+		{name: "the oldest of the three is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
+		{name: "the middle of the three is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "of a queue manager that left the group", change: add(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
+		{name: "a kind that does not apply to z/OS", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-unplaced on-hold"},
+		{name: "saved needs nothing", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
+		{name: "of the whole group", change: add(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-unplaced on-hold"},
 	}
 	for _, test := range tests {
-		test.test(t)
+		test.run(t)
 	}
 }
 
-// A note that was made before the BSDS was converted has six bytes, and is good.
+// A 6-byte RBA noted before the BSDS was converted is still valid.
 func TestNoteBeforeConversion(t *testing.T) {
-	g := usual()
+	g := defaultGroup()
 	for i := range g.Members {
 		widen(&g.Members[i])
 	}
 	g.Structures[0].Backup.Start, g.Structures[0].Backup.End = g.Structures[0].Backup.Start.Wide(), g.Structures[0].Backup.End.Wide()
-	check(t, g, archives.Rules{}, "QMA1 5, QMBK 5", "")
+	checkRetention(t, g, archives.Rules{}, "QMA1 5, QMBK 5", "")
 }
 
-// widen makes what is of a member's log eight bytes wide, but for LRSNs.
+// widen converts a member's RBAs to 8 bytes.
 func widen(m *zos.Member) {
-	for side := range bsds.Copies {
-		for _, logs := range [][]bsds.Log{m.BSDS.Active[side], m.BSDS.Archive[side]} {
+	for copyNum := range bsds.Copies {
+		for _, logs := range [][]bsds.Log{m.BSDS.Active[copyNum], m.BSDS.Archive[copyNum]} {
 			for i := range logs {
 				logs[i].Start, logs[i].End = logs[i].Start.Wide(), logs[i].End.Wide()
 			}
@@ -123,70 +122,121 @@ func widen(m *zos.Member) {
 	m.Usage.Restart, m.Usage.PageSets.From = m.Usage.Restart.Wide(), m.Usage.PageSets.From.Wide()
 }
 
-// Holds keep the group, a member, or the log of one from a data set on.
+// A hold covers the group, a member, or a member's log from one data set on.
 func TestHolds(t *testing.T) {
 	hold := func(on, segment string) func(*zos.Group) {
 		return func(g *zos.Group) {
 			g.Holds = append(g.Holds, zos.Hold{On: on, ID: "7", Segment: segment, Reason: "case 4711"})
 		}
 	}
-	tests := []rule{
-		{name: "of the group", change: hold("QSG1", ""), kept: "QMA1 -, QMBK -", said: "on-hold"},
-		{name: "of a member", change: hold("QMBK", ""), kept: "QMA1 5, QMBK -", said: "on-hold"},
-		{name: "of a data set: the other copy too", change: hold("QMA1", archiveName("QMA1", 2, 3)), kept: "QMA1 3, QMBK 5", said: "on-hold"},
-		{name: "of a data set, by the group", change: hold("QSG1", archiveName("QMA1", 1, 3)), kept: "QMA1 3, QMBK 5", said: "on-hold"},
-		{name: "of a data set that is not there", change: hold("QMA1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK 5", said: "on-hold"},
-		{name: "of one that is nowhere in the group", change: hold("QSG1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK -", said: "on-hold"},
+	tests := []retentionCase{
+		{name: "of the group", change: hold("QSG1", ""), kept: "QMA1 -, QMBK -", findings: "on-hold"},
+		{name: "of a member", change: hold("QMBK", ""), kept: "QMA1 5, QMBK -", findings: "on-hold"},
+		{name: "of a data set: the other copy too", change: hold("QMA1", archiveName("QMA1", 2, 3)), kept: "QMA1 3, QMBK 5", findings: "on-hold"},
+		{name: "of a data set, by the group", change: hold("QSG1", archiveName("QMA1", 1, 3)), kept: "QMA1 3, QMBK 5", findings: "on-hold"},
+		{name: "of an unknown data set", change: hold("QMA1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK 5", findings: "on-hold"},
+		{name: "of an unknown data set, by the group", change: hold("QSG1", "MQP.QMA1.ARC1.A0009999"), kept: "QMA1 -, QMBK -", findings: "on-hold"},
 		{name: "of a queue manager that left the group", change: hold("QMX", ""), kept: "QMA1 5, QMBK 5"},
 	}
 	for _, test := range tests {
-		test.test(t)
+		test.run(t)
 	}
 }
 
-// A recovery set that was shipped needs the log of each member as a page set copy does,
-// and of all members from the LRSN on that its backups of structures need.
+// A shipped recovery set needs each member's log like a page set backup, and every
+// member's log from the LRSN of its structure backups.
 func TestShipped(t *testing.T) {
 	shipped := func(on string, k int, text string) zos.Note {
-		return zos.Note{On: on, ID: "20", Kind: "shipped", At: began.Add(rangeTime), Position: in(k).String(), Text: text}
+		return zos.Note{On: on, ID: "20", Kind: "shipped", At: logStart.Add(rangeTime), Position: rbaIn(k).String(), Text: text}
 	}
 	notes := func(all ...zos.Note) func(*zos.Group) {
 		return func(g *zos.Group) { g.Notes = append(g.Notes, all...) }
 	}
-	lrsn := "restart=000000100000 lrsn=" + during(4).String()
-	tests := []rule{
-		{name: "places and LRSN", change: notes(shipped("QMA1", 6, lrsn), shipped("QMBK", 11, lrsn)), kept: "QMA1 3, QMBK 4", said: "on-hold"},
-		{name: "the oldest of several", change: notes(shipped("QMA1", 11, lrsn), shipped("QMBK", 11, "lrsn="+during(2).String())), kept: "QMA1 2, QMBK 2", said: "on-hold"},
-		{name: "without an LRSN nobody knows", change: notes(shipped("QMA1", 6, "")), kept: "QMA1 -, QMBK -", said: "note-unplaced on-hold"},
-		{name: "no structure can be recovered: none is needed", change: func(g *zos.Group) {
+	lrsn := "restart=000000100000 lrsn=" + lrsnIn(4).String()
+	tests := []retentionCase{
+		{name: "RBAs and LRSN", change: notes(shipped("QMA1", 6, lrsn), shipped("QMBK", 11, lrsn)), kept: "QMA1 3, QMBK 4", findings: "on-hold"},
+		{name: "the oldest of several", change: notes(shipped("QMA1", 11, lrsn), shipped("QMBK", 11, "lrsn="+lrsnIn(2).String())), kept: "QMA1 2, QMBK 2", findings: "on-hold"},
+		{name: "no LRSN", change: notes(shipped("QMA1", 6, "")), kept: "QMA1 -, QMBK -", findings: "note-unplaced on-hold"},
+		{name: "no LRSN and no recoverable structure", change: func(g *zos.Group) {
 			g.Structures[0].Defined.Recover = zos.No
 			notes(shipped("QMA1", 6, ""))(g)
-		}, kept: "QMA1 3, QMBK 5", said: "on-hold"},
-		{name: "an LRSN of another width", change: notes(shipped("QMA1", 6, "lrsn=0000"+during(2).String())), kept: "QMA1 -, QMBK -", said: "on-hold positions-not-comparable"},
-		{name: "an LRSN before all that is known", change: notes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", said: "on-hold receiver-lost"},
-		{name: "a data set was sent, and no set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: began, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "neither place nor data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: began}), kept: "QMA1 -, QMBK -", said: "mark-unreadable note-unplaced on-hold"},
+		}, kept: "QMA1 3, QMBK 5", findings: "on-hold"},
+		{name: "an LRSN of another width", change: notes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold positions-not-comparable"},
+		{name: "an LRSN before the oldest log", change: notes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold receiver-lost"},
+		{name: "a single data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
+		{name: "neither RBA nor data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "mark-unreadable note-unplaced on-hold"},
 	}
 	for _, test := range tests {
-		test.test(t)
+		test.run(t)
 	}
 }
 
-// gone takes both copies of a range of a member out of the catalog.
-func gone(g *zos.Group, name string, k int) {
-	for side := 1; side <= bsds.Copies; side++ {
-		uncatalogue(g, name, side, k)
+// uncatalogueBoth removes both copies of range k from the catalog.
+func uncatalogueBoth(g *zos.Group, name string, k int) {
+	for copyNum := 1; copyNum <= bsds.Copies; copyNum++ {
+		uncatalogue(g, name, copyNum, k)
 	}
 }
 
-// uncatalogue takes a data set out of the catalog.
-func uncatalogue(g *zos.Group, name string, side, k int) {
+// uncatalogue removes one copy of range k from the catalog.
+func uncatalogue(g *zos.Group, name string, copyNum, k int) {
 	m, _ := g.Member(name)
 	for i, entry := range m.Archives.NonVSAM {
-		if entry.Name == archiveName(name, side, k) {
+		if entry.Name == archiveName(name, copyNum, k) {
 			m.Archives.NonVSAM = append(m.Archives.NonVSAM[:i:i], m.Archives.NonVSAM[i+1:]...)
 			m.Archives.Missing = append(m.Archives.Missing, entry.Name)
 			return
 		}
 	}
+}
+
+func TestStoppedMember(t *testing.T) {
+	// QMA1 has two notes: one taken from DISPLAY USAGE in range 4, which no longer
+	// counts as a generation, and one given by hand in range 12.
+	stop := func(change func(g *zos.Group, m *zos.Member)) func(*zos.Group) {
+		return func(g *zos.Group) {
+			recentPageSets(g)
+			old := pageSetNote("QMA1", 3, 4)
+			old.Text = "restart=" + rbaIn(4).String() + " qsg=QSG1"
+			g.Notes = append(g.Notes, old)
+			m := &g.Members[0]
+			m.Status, m.Usage = zos.MemberFailed, zos.LogUsage{}
+			m.BSDS.Checkpoints = []bsds.Checkpoint{{Start: rbaIn(11), End: rbaIn(11)}, {Start: rbaIn(1), End: rbaIn(1)}}
+			change(g, m)
+		}
+	}
+	missing := string(finding.MarkMissing)
+	for _, test := range []retentionCase{
+		{name: "the note bounds units of work", change: stop(func(*zos.Group, *zos.Member) {}), kept: "QMA1 4, QMBK 9"},
+		{name: "the last checkpoint is older", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = m.BSDS.Checkpoints[1:] }), kept: "QMA1 1, QMBK 9"},
+		{name: "no checkpoint", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = nil }), kept: "QMA1 -, QMBK 9", findings: missing},
+		{name: "only notes given by hand", change: stop(func(g *zos.Group, _ *zos.Member) { g.Notes[2].Text = "" }), kept: "QMA1 -, QMBK 9", findings: missing},
+		{name: "running but silent", change: stop(func(_ *zos.Group, m *zos.Member) { m.Status = zos.MemberActive }), kept: "QMA1 -, QMBK 9", findings: missing},
+	} {
+		test.rules = archives.Rules{Generations: 1}
+		test.run(t)
+	}
+}
+
+func TestStandalone(t *testing.T) {
+	alone := func(g *zos.Group) {
+		g.Name, g.Standalone, g.Members, g.Structures = "QMA1", true, g.Members[:1], nil
+	}
+	retentionCase{name: "needs no structure backup", change: alone, kept: "QMA1 5"}.run(t)
+	retentionCase{name: "is really a member of a group", change: func(g *zos.Group) {
+		alone(g)
+		g.Members[0].Usage.Structures = zos.LRSNNeed{From: lrsnIn(10), Printed: true}
+	}, kept: "QMA1 -", findings: string(finding.ArchivesFrozen)}.run(t)
+}
+
+func TestSpareGeneration(t *testing.T) {
+	ended := func(g *zos.Group) {
+		n := pageSetNote("QMA1", 3, 5)
+		n.Kind = zos.NoteEndedPageSets
+		g.Notes = append(g.Notes, n)
+	}
+	spare := archives.Rules{Spare: true}
+	retentionCase{name: "kept", change: ended, rules: spare, kept: "QMA1 2, QMBK 5"}.run(t)
+	retentionCase{name: "not wanted", change: ended, kept: "QMA1 5, QMBK 5"}.run(t)
+	retentionCase{name: "already incomplete", change: func(g *zos.Group) { ended(g); uncatalogueBoth(g, "QMA1", 4) }, rules: spare, kept: "QMA1 5, QMBK 5"}.run(t)
 }

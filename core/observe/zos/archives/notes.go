@@ -13,61 +13,64 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// earlierLogs is how many log data sets before the one that holds the noted place
-// a page set may need as well (manual topic q006070_).
+// earlierLogs is the number of log data sets before the one with the noted RBA that a
+// page set recovery may also need (IBM topic q006070_).
 const earlierLogs = 3
 
-// clocksApart is by how much the times of a BSDS, GMT or those of the machine's clock,
-// may be ahead of the time of a note.
-const clocksApart = 15 * time.Hour
+// maxClockDifference is how far a BSDS time, which is GMT or local, can be ahead of a
+// note's time.
+const maxClockDifference = 15 * time.Hour
 
-// addNotes adds the needs of what the site's own jobs noted.
+// addNotes adds the requirements that follow from notes.
 func (b *builder) addNotes() {
 	for _, n := range b.group.Notes {
 		l := b.byName[n.On]
 		switch {
-		case n.Kind == zos.NoteSaved, n.Kind == zos.NoteShipped && n.Position == "" && n.Segment != "": // needs nothing
+		case n.Kind == zos.NoteSaved, n.Kind == zos.NoteShipped && n.Position == "" && n.Segment != "": // requires no log
 		case n.Kind == zos.NoteEndedPageSets:
-			if l != nil && l.logs != nil && b.rules.Spare && b.rules.Generations == 0 {
+			if l != nil && l.logMap != nil && b.rules.Spare && b.rules.Generations == 0 {
 				l.addSpare(n)
 			}
 		case l == nil && n.On == b.group.Name:
-			b.holdAll(n, "is of the whole group, whose logs have no place in common")
-		case l == nil, n.Kind == zos.NotePageSets: // of one that is no member: its log is not looked at; page sets follow
+			b.holdAll(n, "applies to the whole group, but an RBA is valid for only one member")
+		case l == nil, n.Kind == zos.NotePageSets: // not a member, or handled by addPageSetBackups
 		case n.Kind == zos.NoteShipped:
 			b.addShipped(l, n)
 		default:
-			l.say(finding.NoteUnplaced, "%s is of a kind that says nothing on z/OS: everything is held", n)
+			l.addFinding(finding.NoteUnplaced, "%s has a kind that does not apply to z/OS: all logs are held", n)
 			l.hold(n.String())
 		}
 	}
-	for _, l := range b.lines {
-		if l.logs != nil {
-			b.addCopies(l)
+	for _, l := range b.members {
+		if l.logMap != nil {
+			b.addPageSetBackups(l)
 		}
 	}
 }
 
-// addCopies adds the needs of the copies of a member's page sets that the site keeps.
-// Fewer that are noted than are kept leave it open what the others need.
-func (b *builder) addCopies(l *line) {
+// addPageSetBackups adds the requirements of a member's retained page set backups. If
+// fewer are noted than the site keeps, the requirements of the others are unknown and
+// deletion is blocked.
+func (b *builder) addPageSetBackups(l *memberLog) {
 	notes, noted := b.group.PageSetNotes(l.member.Name, b.rules.Most())
 	switch {
 	case len(notes) == 0:
-		l.say(finding.PageSetNotNoted, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name)
+		l.addFinding(finding.PageSetNotNoted, "no page set backup is noted (mqhk note pageset-backup %s)", b.group.Name)
 	case noted < b.rules.Generations:
-		l.say(finding.PageSetNotNoted, "%d page set backups are kept (page_set_generations), and %d of them noted: from where on the others need the log is not known", b.rules.Generations, noted)
+		l.addFinding(finding.PageSetNotNoted, "%d page set backups are kept (page_set_generations) but only "+
+			"%d noted: the logs that the others need are unknown", b.rules.Generations, noted)
 	case noted < b.rules.Most():
-		l.say(finding.PageSetNotNoted, "the strategy keeps one page set backup to spare beside the %d that the site keeps, and that one is not noted: logs go once the next is", b.rules.Generations)
+		l.addFinding(finding.PageSetNotNoted, "the strategy retains one spare page set backup in addition to the %d that the site "+
+			"keeps, but it is not noted: deletion is blocked until the next backup is noted", b.rules.Generations)
 	}
 	for _, n := range notes {
-		l.addPageSets(n, b.group.Later(n))
+		l.addPageSetBackup(n, b.group.IsFutureNote(n))
 	}
 }
 
-// placeOf gives the place of the log that a note names. A note from before the BSDS
-// was converted has six bytes, and is still good (CSQJUCNV).
-func (l *line) placeOf(n zos.Note) bsds.RBA {
+// noteRBA returns the RBA of a note. A 6-byte RBA noted before the BSDS was converted
+// (CSQJUCNV) is still valid and is widened.
+func (l *memberLog) noteRBA(n zos.Note) bsds.RBA {
 	rba, err := bsds.ParseRBA(n.Position)
 	if err != nil || rba.Zero() {
 		return bsds.RBA{}
@@ -78,105 +81,105 @@ func (l *line) placeOf(n zos.Note) bsds.RBA {
 	return rba
 }
 
-// addPageSets adds the need of a copy of the page sets: from the place on that was
-// noted when it was made, whatever DISPLAY USAGE shows today (trap 12), and up to
-// three log data sets before that. Later: the note is newer than what is known of the log.
-func (l *line) addPageSets(n zos.Note, later bool) {
-	rba := l.placeOf(n)
+// addPageSetBackup requires the log from the RBA noted with a page set backup, plus up to
+// earlierLogs data sets before it, regardless of the current DISPLAY USAGE. isFuture
+// means that the note is newer than the observation.
+func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
+	rba := l.noteRBA(n)
 	source := fmt.Sprintf("%s RBA %s", n, rba)
 	if !rba.Known() {
 		source = n.String()
 	}
-	switch at, found := l.locate(rba); {
-	case found == within && (n.At.Add(clocksApart).Before(l.sets[at].StartTime) || !later && l.logs.Unwritten(rba)):
-		l.say(finding.NoteUnplaced, "%s: that place was not yet written when the note was made: everything is held", source)
+	switch index, loc := l.locate(rba); {
+	case loc == withinLog && (n.At.Add(maxClockDifference).Before(l.dataSets[index].StartTime) || !isFuture && l.logMap.Unwritten(rba)):
+		l.addFinding(finding.NoteUnplaced, "%s: that RBA had not been written when the note was made: all logs are held", source)
 		l.hold(source)
-	case found == within:
-		l.needFrom(recovery.PageSet, l.forPageSets(at, rba), source)
-	case found == before:
-		l.say(finding.PageSetTooOld, "%s lies before everything that the BSDS knows: that copy can't be brought up to date any more", source)
-		l.needFrom(recovery.PageSet, 0, source)
+	case loc == withinLog:
+		l.needFromIndex(recovery.PageSet, l.oldestForPageSets(index, rba), source)
+	case loc == beforeLog:
+		l.addFinding(finding.PageSetTooOld, "%s is before the oldest log in the BSDS: that backup can no longer be rolled forward", source)
+		l.needFromIndex(recovery.PageSet, 0, source)
 	default:
-		l.misplaced(rba, found, source)
+		l.reportUnlocated(rba, loc, source)
 	}
 }
 
 // addSpare keeps the log of the page set backup that ended last, as a spare generation.
 // No recovery depends on it, so it is dropped if its log is already incomplete.
-func (l *line) addSpare(n zos.Note) {
-	rba := l.placeOf(n)
-	at, found := l.locate(rba)
-	if found != within {
+func (l *memberLog) addSpare(n zos.Note) {
+	rba := l.noteRBA(n)
+	index, loc := l.locate(rba)
+	if loc != withinLog {
 		return
 	}
-	at = l.forPageSets(at, rba)
-	if l.logs.FromRBA(l.rba(l.segments[at].From)).State == logmap.Readable {
-		l.needFrom(recovery.PageSet, at, fmt.Sprintf("spare generation, %s RBA %s", n, rba))
+	index = l.oldestForPageSets(index, rba)
+	if l.logMap.FromRBA(l.rba(l.segments[index].From)).State == logmap.Readable {
+		l.needFromIndex(recovery.PageSet, index, fmt.Sprintf("spare generation, %s RBA %s", n, rba))
 	}
 }
 
-// forPageSets gives the index of the oldest segment that copies of page sets need,
-// whose noted place is in the segment at an index.
-func (l *line) forPageSets(at int, rba bsds.RBA) int {
-	return min(at, l.first(l.back(position(rba), earlierLogs)))
+// oldestForPageSets returns the index of the oldest segment that a page set backup needs.
+// index is the segment that contains its RBA.
+func (l *memberLog) oldestForPageSets(index int, rba bsds.RBA) int {
+	return min(index, l.firstEndingAt(l.startOfEarlierLog(position(rba), earlierLogs)))
 }
 
-// addShipped adds what a recovery set needs that was sent to another site: the log
-// of the member for the copies of its page sets, and that of all members from the
-// LRSN on that the backups in it need (case 59). It is held: nothing on z/OS saves
-// a piece for it that is let go here.
-func (b *builder) addShipped(l *line, n zos.Note) {
-	if l.logs == nil {
-		return // nothing is known of its log, and that is said
+// addShipped adds the requirements of a recovery set that was shipped to another site:
+// the member's log for its page set backups, and every member's log from the LRSN of its
+// structure backups. These logs are also held, because no store on z/OS could keep a copy
+// of them.
+func (b *builder) addShipped(l *memberLog, n zos.Note) {
+	if l.logMap == nil {
+		return // the unread BSDS is already reported
 	}
-	rba := l.placeOf(n)
-	switch at, found := l.locate(rba); found {
-	case within:
-		l.needSet(l.forPageSets(at, rba), fmt.Sprintf("%s RBA %s", n, rba))
-	case before:
-		l.needSet(-1, fmt.Sprintf("%s RBA %s", n, rba))
+	rba := l.noteRBA(n)
+	switch index, loc := l.locate(rba); loc {
+	case withinLog:
+		l.needRecoverySet(l.oldestForPageSets(index, rba), fmt.Sprintf("%s RBA %s", n, rba))
+	case beforeLog:
+		l.needRecoverySet(-1, fmt.Sprintf("%s RBA %s", n, rba))
 	default:
-		l.misplaced(rba, found, n.String())
+		l.reportUnlocated(rba, loc, n.String())
 	}
 	lrsn, err := n.LRSN()
 	switch {
-	case errors.Is(err, zos.ErrNoLRSN) && !b.recoverable(): // there was no structure in it
+	case errors.Is(err, zos.ErrNoLRSN) && !b.mayHaveRecoverable(): // the set has no structure backups
 		return
 	case err != nil:
-		b.holdAll(n, "does not tell from where on the structures' backups in that set need logs: "+err.Error()+";")
+		b.holdAll(n, "does not show which logs its structure backups need ("+err.Error()+")")
 		return
 	}
-	for _, other := range b.lines {
-		if other.logs != nil {
+	for _, other := range b.members {
+		if other.logMap != nil {
 			source := fmt.Sprintf("%s LRSN %s", n, lrsn)
-			other.since(recovery.RecoverySet, lrsn, source)
-			other.since(recovery.Hold, lrsn, source)
+			other.needFromLRSN(recovery.RecoverySet, lrsn, source)
+			other.needFromLRSN(recovery.Hold, lrsn, source)
 		}
 	}
 }
 
-// needSet needs the log for a recovery set, and holds it.
-func (l *line) needSet(at int, source string) {
-	l.needFrom(recovery.RecoverySet, at, source)
-	l.needFrom(recovery.Hold, at, source)
+// needRecoverySet requires and holds the log for a recovery set.
+func (l *memberLog) needRecoverySet(index int, source string) {
+	l.needFromIndex(recovery.RecoverySet, index, source)
+	l.needFromIndex(recovery.Hold, index, source)
 }
 
-// recoverable tells whether any structure may be recovered.
-func (b *builder) recoverable() bool {
+// mayHaveRecoverable reports whether the group has, or may have, a recoverable structure.
+func (b *builder) mayHaveRecoverable() bool {
 	if b.group.Standalone {
 		return false
 	}
 	return len(b.group.Structures) == 0 || slices.ContainsFunc(b.group.Structures, func(s zos.Structure) bool {
-		can, known := s.Recoverable()
-		return can || !known
+		recoverable, known := s.Recoverable()
+		return recoverable || !known
 	})
 }
 
-// holdAll holds the logs of all members for a note that can't be placed.
-func (b *builder) holdAll(n zos.Note, why string) {
-	for i, l := range b.lines {
+// holdAll holds the logs of all members for a note whose position is unknown.
+func (b *builder) holdAll(n zos.Note, detail string) {
+	for i, l := range b.members {
 		if i == 0 {
-			l.open = append(l.open, finding.About(b.group.Name, finding.NoteUnplaced, "%s of %s %s: everything is held", n, n.On, why))
+			l.findings = append(l.findings, finding.About(b.group.Name, finding.NoteUnplaced, "%s on %s %s: all logs are held", n, n.On, detail))
 		}
 		l.hold(n.String())
 	}

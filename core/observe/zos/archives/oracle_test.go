@@ -13,34 +13,31 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// The simulation below carries recoveries out, byte by byte where that matters: it
-// reads the log from what data sets there are, and says whether it came to the end.
-// It shares no code with the package, and looks at no inventory.
+// The oracle in this file simulates recoveries: it reads the log from the existing data
+// sets and checks that it reaches the end. It shares no code with the package and does
+// not use its inventories.
 
-// part is a part of a member's log that a recovery reads.
-type part struct {
+// logRead is a range of a member's log that a recovery reads.
+type logRead struct {
 	member   string
 	from, to uint64
 }
 
-// restore is a recovery: what it reads.
-type restore struct {
+// simulatedRecovery is a recovery and the log that it reads.
+type simulatedRecovery struct {
 	name  string
-	parts []part
+	reads []logRead
 }
 
-// archive is what can be read of each member's log: of data sets that its BSDS leads
-// to, the first and the last byte.
-type archive map[string][][2]uint64
+// readableLogs maps each member to the first and last bytes of its readable data sets.
+type readableLogs map[string][][2]uint64
 
-// works tells whether a recovery reads all that it has to.
-func (r restore) works(a archive) bool {
-	return !slices.ContainsFunc(r.parts, func(p part) bool { return !a.reads(p) })
+func (r simulatedRecovery) succeeds(a readableLogs) bool {
+	return !slices.ContainsFunc(r.reads, func(p logRead) bool { return !a.canRead(p) })
 }
 
-// reads reads a part from active logs and archives, changing from one data set to
-// the next where one ends.
-func (a archive) reads(p part) bool {
+// canRead reports whether consecutive data sets cover the whole range.
+func (a readableLogs) canRead(p logRead) bool {
 	for next := p.from; next <= p.to; {
 		end := next
 		for _, r := range a[p.member] {
@@ -56,20 +53,18 @@ func (a archive) reads(p part) bool {
 	return true
 }
 
-// archiveOf gives what of a group can be read.
-func archiveOf(g *zos.Group) archive {
-	a := archive{}
+func readableLogsOf(g *zos.Group) readableLogs {
+	a := readableLogs{}
 	for i := range g.Members {
 		m := &g.Members[i]
-		for _, log := range there(m) {
+		for _, log := range readableDataSets(m) {
 			a[m.Name] = append(a[m.Name], [2]uint64{log.Start.Value(), log.End.Value()})
 		}
 	}
 	return a
 }
 
-// there gives the log data sets of a member that can be read.
-func there(m *zos.Member) []bsds.Log {
+func readableDataSets(m *zos.Member) []bsds.Log {
 	if m.BSDS == nil {
 		return nil
 	}
@@ -78,13 +73,13 @@ func there(m *zos.Member) []bsds.Log {
 		catalogued[entry.Name] = true
 	}
 	var logs []bsds.Log
-	for side := range bsds.Copies {
-		for _, log := range m.BSDS.Active[side] {
+	for copyNum := range bsds.Copies {
+		for _, log := range m.BSDS.Active[copyNum] {
 			if log.Status != bsds.Stopped {
 				logs = append(logs, log)
 			}
 		}
-		for _, log := range m.BSDS.Archive[side] {
+		for _, log := range m.BSDS.Archive[copyNum] {
 			if catalogued[log.DataSet] {
 				logs = append(logs, log)
 			}
@@ -93,17 +88,17 @@ func there(m *zos.Member) []bsds.Log {
 	return logs
 }
 
-// logRange is a range of a log as its data sets have it.
+// logRange is the RBA range of a log data set.
 type logRange struct {
 	from, to uint64
 	log      bsds.Log
 }
 
-// rangesOf lists the ranges that a BSDS knows, oldest first.
+// rangesOf returns the distinct ranges in a BSDS, oldest first.
 func rangesOf(p *bsds.Print) []logRange {
 	var all []logRange
-	for side := range bsds.Copies {
-		for _, log := range slices.Concat(p.Archive[side], p.Active[side]) {
+	for copyNum := range bsds.Copies {
+		for _, log := range slices.Concat(p.Archive[copyNum], p.Active[copyNum]) {
 			all = append(all, logRange{log.Start.Value(), log.End.Value(), log})
 		}
 	}
@@ -111,13 +106,13 @@ func rangesOf(p *bsds.Print) []logRange {
 	return slices.CompactFunc(all, func(a, b logRange) bool { return a.from == b.from && a.to == b.to })
 }
 
-// restores lists every recovery that may be asked of a group: each member starts, its
-// kept copies of page sets are brought up to date, each structure is recovered, and
-// a recovery set that was sent away is brought up to date. When an image began, and
-// how much it left out, is drawn: the facts only say in which data set it began.
-func restores(t *rapid.T, h history) []restore {
-	var all []restore
-	g := h.group
+// possibleRecoveries returns every recovery that the group must support: member restarts,
+// page set recovery, structure recovery and shipped recovery sets. The start time and
+// EXCLINT of each structure backup are drawn at random, because the observed data does
+// not show them.
+func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
+	var all []simulatedRecovery
+	g := sc.group
 	for i := range g.Members {
 		m := &g.Members[i]
 		if m.BSDS == nil || len(rangesOf(m.BSDS)) == 0 {
@@ -126,42 +121,42 @@ func restores(t *rapid.T, h history) []restore {
 		end := rangesOf(m.BSDS)[len(rangesOf(m.BSDS))-1].to
 		for name, at := range map[string]bsds.RBA{"restart": m.Usage.Restart, "restart with offline page sets": m.Usage.RestartOffline, "back out": m.Usage.Unit.From} {
 			if at.Known() && !at.Zero() {
-				all = append(all, restore{m.Name + " " + name, []part{{m.Name, at.Value(), end}}})
+				all = append(all, simulatedRecovery{m.Name + " " + name, []logRead{{m.Name, at.Value(), end}}})
 			}
 		}
-		for _, n := range keptNotes(h, m.Name) {
+		for _, n := range keptNotes(sc, m.Name) {
 			if at, err := bsds.ParseRBA(n.Position); err == nil {
-				all = append(all, restore{n.String(), []part{{m.Name, at.Value(), end}}})
+				all = append(all, simulatedRecovery{n.String(), []logRead{{m.Name, at.Value(), end}}})
 			}
 		}
 	}
 	for _, s := range g.Structures {
-		by, _ := g.Member(s.Backup.QueueManager)
-		if by == nil || by.BSDS == nil || !s.Backup.Start.Known() {
+		owner, _ := g.Member(s.Backup.QueueManager)
+		if owner == nil || owner.BSDS == nil || !s.Backup.Start.Known() {
 			continue
 		}
-		all = append(all, restore{"RECOVER " + s.Name, recoverParts(t, g, by, s.Backup.Start, s.Backup.End)})
+		all = append(all, simulatedRecovery{"RECOVER " + s.Name, structureReads(t, g, owner, s.Backup.Start, s.Backup.End)})
 	}
 	for _, n := range g.Notes {
 		if n.Kind == "shipped" {
-			all = append(all, restore{n.String(), shippedParts(g, n)})
+			all = append(all, simulatedRecovery{n.String(), shippedReads(g, n)})
 		}
 	}
 	for _, row := range g.Repository {
-		if by, _ := g.Member(row.QueueManager); by != nil && by.BSDS != nil {
-			all = append(all, restore{"RECOVER by the table " + row.Structure, recoverParts(t, g, by, row.Start, row.End)})
+		if owner, _ := g.Member(row.QueueManager); owner != nil && owner.BSDS != nil {
+			all = append(all, simulatedRecovery{"RECOVER by the table " + row.Structure, structureReads(t, g, owner, row.Start, row.End)})
 		}
 	}
 	return all
 }
 
-// shippedParts is what a recovery set needs that is at another site: the log of its
-// member from its place on, and that of all members since the time of its backups.
-func shippedParts(g *zos.Group, n zos.Note) []part {
+// shippedReads returns the log that a shipped recovery set needs: its member's log from
+// the noted RBA, and every member's log from the noted LRSN.
+func shippedReads(g *zos.Group, n zos.Note) []logRead {
 	at, _ := bsds.ParseRBA(n.Position)
 	_, hex, _ := strings.Cut(n.Text, "lrsn=")
 	since, _ := bsds.ParseLRSN(hex)
-	var parts []part
+	var parts []logRead
 	for i := range g.Members {
 		m := &g.Members[i]
 		if m.BSDS == nil {
@@ -169,40 +164,39 @@ func shippedParts(g *zos.Group, n zos.Note) []part {
 		}
 		for _, r := range rangesOf(m.BSDS) {
 			if m.Name == n.On && r.to >= at.Value() {
-				parts = append(parts, part{m.Name, max(r.from, at.Value()), r.to})
+				parts = append(parts, logRead{m.Name, max(r.from, at.Value()), r.to})
 			}
 			if end := r.log.EndLRSN; !end.Known() || end.Value() >= since.Value() {
-				parts = append(parts, part{m.Name, r.from, r.to})
+				parts = append(parts, logRead{m.Name, r.from, r.to})
 			}
 		}
 	}
 	return parts
 }
 
-// keptNotes gives the notes of the page set copies that the site keeps.
-func keptNotes(h history, member string) []zos.Note {
+// keptNotes returns the notes of the page set backups that the site keeps.
+func keptNotes(sc scenario, member string) []zos.Note {
 	var notes []zos.Note
-	for _, n := range h.group.Notes {
+	for _, n := range sc.group.Notes {
 		if n.On == member && n.Kind == "pageset-backup" {
 			notes = append(notes, n)
 		}
 	}
 	slices.SortStableFunc(notes, func(a, b zos.Note) int { return b.At.Compare(a.At) })
 	for n := range notes {
-		if most := h.rules.Generations; most > 0 && places(notes[:n+1]) > most {
+		if limit := sc.rules.Generations; limit > 0 && countDistinctRBAs(notes[:n+1]) > limit {
 			return notes[:n]
 		}
 	}
 	return notes
 }
 
-// recoverParts is what RECOVER CFSTRUCT reads: the image, and of every member all
-// that it logged since the image was begun and for the seconds before that it left
-// out.
-func recoverParts(t *rapid.T, g *zos.Group, by *zos.Member, start, end bsds.RBA) []part {
-	parts := []part{{by.Name, start.Value(), end.Value()}}
+// structureReads returns the log that RECOVER CFSTRUCT reads: the image, and every
+// member's log from EXCLINT seconds before the backup started.
+func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds.RBA) []logRead {
+	parts := []logRead{{owner.Name, start.Value(), end.Value()}}
 	var low, high uint64
-	for _, r := range rangesOf(by.BSDS) {
+	for _, r := range rangesOf(owner.BSDS) {
 		if r.from <= start.Value() && start.Value() <= r.to {
 			low, high = r.log.StartLRSN.Value(), max(r.log.StartLRSN.Value(), r.log.EndLRSN.Value())
 		}
@@ -216,7 +210,7 @@ func recoverParts(t *rapid.T, g *zos.Group, by *zos.Member, start, end bsds.RBA)
 		if m := &g.Members[i]; m.BSDS != nil {
 			for _, r := range rangesOf(m.BSDS) {
 				if end := r.log.EndLRSN; !end.Known() || end.Value() >= when {
-					parts = append(parts, part{m.Name, r.from, r.to})
+					parts = append(parts, logRead{m.Name, r.from, r.to})
 				}
 			}
 		}
@@ -224,102 +218,235 @@ func recoverParts(t *rapid.T, g *zos.Group, by *zos.Member, start, end bsds.RBA)
 	return parts
 }
 
-// going gives the data sets that go, by member.
-func going(facts archives.Facts) map[string][]archives.DataSet {
-	gone := map[string][]archives.DataSet{}
+// deletedDataSets returns the data sets that would be deleted, by member.
+func deletedDataSets(facts archives.Facts) map[string][]archives.DataSet {
+	deleted := map[string][]archives.DataSet{}
 	for i, m := range decide(facts).Managers {
 		for n, v := range m.Verdicts {
 			if v.Kind.Goes() {
-				gone[facts.Logs[i].Member] = append(gone[facts.Logs[i].Member], facts.Logs[i].DataSets[n])
+				deleted[facts.Logs[i].Member] = append(deleted[facts.Logs[i].Member], facts.Logs[i].DataSets[n])
 			}
 		}
 	}
-	return gone
+	return deleted
 }
 
-// seen counts what became of histories, so that the oracle can't be content with a
-// rule that lets nothing go.
-type seen struct{ histories, odd, lost, went, dataSets int }
+// oracleStats counts outcomes, so that the test cannot pass by deleting nothing.
+type oracleStats struct{ scenarios, anomalous, lost, withDeletions, dataSets int }
 
-// Whatever goes, every recovery that worked before works after it: with all of it
-// gone, and with one copy gone and then what the next run lets go.
+// Every recovery that worked before the deletions must work afterwards, both if they
+// happen at once and if one copy is deleted and a second run follows.
 func TestNoRecoveryIsLost(t *testing.T) {
-	var seen seen
+	var stats oracleStats
 	rapid.Check(t, func(t *rapid.T) {
-		h := drawHistory(t)
-		seen.histories++
-		all := restores(t, h)
-		facts := archives.Of(h.group, h.rules)
-		now := archiveOf(h.group)
-		broken := map[string]bool{} // members of which a recovery lacks log
-		var working []restore
+		sc := drawScenario(t)
+		stats.scenarios++
+		all := possibleRecoveries(t, sc)
+		facts := archives.Of(sc.group, sc.rules)
+		readable := readableLogsOf(sc.group)
+		broken := map[string]bool{} // members whose log is incomplete for some recovery
+		var working []simulatedRecovery
 		for _, r := range all {
-			if r.works(now) {
+			if r.succeeds(readable) {
 				working = append(working, r)
 				continue
 			}
-			for _, p := range r.parts {
-				broken[p.member] = broken[p.member] || !now.reads(p)
+			for _, p := range r.reads {
+				broken[p.member] = broken[p.member] || !readable.canRead(p)
 			}
 		}
-		gone := going(facts)
-		for member, sets := range gone {
+		deleted := deletedDataSets(facts)
+		for member, sets := range deleted {
 			if broken[member] {
-				t.Fatalf("%s lets %d go, while a recovery lacks log of it", member, len(sets))
+				t.Fatalf("%s has %d deletions although its log is incomplete for a recovery", member, len(sets))
 			}
 		}
-		if !h.odd && len(broken) == 0 {
-			exact(t, h, gone)
+		if !sc.hasAnomaly && len(broken) == 0 {
+			checkExactRetention(t, sc, deleted)
 		}
-		seen.count(h, broken, gone)
-		second := deleteCopy(h.group, gone, 2)
-		stillWorks(t, second, working, "copy 2 is gone")
-		again := going(archives.Of(second, h.rules))
-		stillWorks(t, deleteCopy(second, again, 0), working, "a second run let go")
-		stillWorks(t, deleteCopy(h.group, gone, 0), working, "all is gone")
+		stats.count(sc, broken, deleted)
+		second := deleteCopy(sc.group, deleted, 2)
+		checkRecoveries(t, second, working, "copy 2 is deleted")
+		deletedLater := deletedDataSets(archives.Of(second, sc.rules))
+		checkRecoveries(t, deleteCopy(second, deletedLater, 0), working, "a second run has deleted more")
+		checkRecoveries(t, deleteCopy(sc.group, deleted, 0), working, "both copies are deleted")
 	})
-	t.Logf("%+v", seen)
-	if !t.Failed() && (seen.went*2 < seen.histories-seen.odd-seen.lost || seen.dataSets < seen.histories) {
-		t.Errorf("too little goes for this to prove anything: %+v", seen)
+	t.Logf("%+v", stats)
+	if !t.Failed() && (stats.withDeletions*2 < stats.scenarios-stats.anomalous-stats.lost || stats.dataSets < stats.scenarios) {
+		t.Errorf("too few deletions for a meaningful test: %+v", stats)
 	}
 }
 
-func (s *seen) count(h history, broken map[string]bool, gone map[string][]archives.DataSet) {
-	if h.odd {
-		s.odd++
+func (s *oracleStats) count(sc scenario, broken map[string]bool, deleted map[string][]archives.DataSet) {
+	if sc.hasAnomaly {
+		s.anomalous++
 	} else if len(broken) > 0 {
 		s.lost++
-	} else if len(gone) > 0 {
-		s.went++
+	} else if len(deleted) > 0 {
+		s.withDeletions++
 	}
-	for _, sets := range gone {
+	for _, sets := range deleted {
 		s.dataSets += len(sets)
 	}
 }
 
-// stillWorks carries all recoveries out.
-func stillWorks(t *rapid.T, g *zos.Group, all []restore, when string) {
+func checkRecoveries(t *rapid.T, g *zos.Group, all []simulatedRecovery, when string) {
 	t.Helper()
-	after := archiveOf(g)
+	after := readableLogsOf(g)
 	for _, r := range all {
-		if !r.works(after) {
-			t.Fatalf("%s does not work once %s", r.name, when)
+		if !r.succeeds(after) {
+			t.Fatalf("%s fails once %s", r.name, when)
 		}
 	}
 }
 
-// deleteCopy gives the group without what goes of a copy; 0: of both.
-func deleteCopy(g *zos.Group, gone map[string][]archives.DataSet, side int) *zos.Group {
+// deleteCopy returns the group after the deletions in one copy, or in both if copyNum is
+// 0.
+func deleteCopy(g *zos.Group, deleted map[string][]archives.DataSet, copyNum int) *zos.Group {
 	after := *g
 	after.Members = slices.Clone(g.Members)
 	for i := range after.Members {
 		m := &after.Members[i]
 		m.Archives.NonVSAM, m.Archives.Missing = slices.Clone(m.Archives.NonVSAM), slices.Clone(m.Archives.Missing)
-		for _, d := range gone[m.Name] {
-			if side == 0 || d.Copy == side {
-				lose(m, d.DataSet)
+		for _, checks := range deleted[m.Name] {
+			if copyNum == 0 || checks.Copy == copyNum {
+				removeFromCatalog(m, checks.DataSet)
 			}
 		}
 	}
 	return &after
+}
+
+// checkExactRetention compares the deletions for a healthy group with the manual's rule.
+// A data set is kept if and only if it ends at or after a required RBA, or its ENDLRSN is
+// not before the LRSN that structures need.
+func checkExactRetention(t *rapid.T, sc scenario, deleted map[string][]archives.DataSet) {
+	t.Helper()
+	for i := range sc.group.Members {
+		m := &sc.group.Members[i]
+		readable := map[string]bool{}
+		for _, log := range readableDataSets(m) {
+			readable[log.DataSet] = true
+		}
+		bounds := boundsOf(sc, m, readable)
+		if bounds.hasGap(m, readable) {
+			if len(deleted[m.Name]) > 0 {
+				t.Fatalf("%s has deletions although a required range is unreadable", m.Name)
+			}
+			continue
+		}
+		var deletedNames []string
+		for _, d := range deleted[m.Name] {
+			deletedNames = append(deletedNames, d.DataSet)
+		}
+		for copyNum := range bsds.Copies {
+			for _, log := range m.BSDS.Archive[copyNum] {
+				neededFor := bounds.neededFor(log)
+				switch isDeleted := slices.Contains(deletedNames, log.DataSet); {
+				case isDeleted && (neededFor != "" || !readable[log.DataSet]):
+					t.Fatalf("%s is deleted but needed for %s", log.DataSet, neededFor)
+				case !isDeleted && readable[log.DataSet] && neededFor == "":
+					t.Fatalf("%s is kept but not needed", log.DataSet)
+				}
+			}
+		}
+	}
+}
+
+// bounds holds the RBAs from which a member's log is needed, by reason, and the LRSN from
+// which every member's log is needed.
+type bounds struct {
+	from map[string]uint64
+	lrsn uint64
+}
+
+// neededFor returns why a data set is needed, or "" if it is not.
+func (b bounds) neededFor(log bsds.Log) string {
+	for name, from := range b.from {
+		if log.End.Value() >= from {
+			return name
+		}
+	}
+	if log.EndLRSN.Value() >= b.lrsn {
+		return "structures"
+	}
+	return ""
+}
+
+// hasGap reports whether a required range is unreadable.
+func (b bounds) hasGap(m *zos.Member, readable map[string]bool) bool {
+	for _, r := range rangesOf(m.BSDS) {
+		last := r.to == m.BSDS.HighestWritten.Value()
+		if !last && b.neededFor(r.log) != "" && !slices.ContainsFunc(allLogs(m), func(log bsds.Log) bool { return log.Start.Value() == r.from && readable[log.DataSet] }) {
+			return true
+		}
+	}
+	return false
+}
+
+func boundsOf(sc scenario, m *zos.Member, readable map[string]bool) bounds {
+	b := bounds{from: map[string]uint64{}, lrsn: ^uint64(0)}
+	for name, at := range map[string]bsds.RBA{"restart": m.Usage.Restart, "offline": m.Usage.RestartOffline, "unit": m.Usage.Unit.From, "page sets": m.Usage.PageSets.From} {
+		if at.Known() && !at.Zero() {
+			b.from[name] = at.Value()
+		}
+	}
+	for _, n := range retainedNotes(sc, m.Name) {
+		at, _ := bsds.ParseRBA(n.Position)
+		b.from[n.String()] = threeLogsBefore(m, at.Value(), readable)
+	}
+	for i := range sc.group.Members {
+		if row := sc.group.Members[i].Usage.Structures; row.Printed {
+			b.lrsn = min(b.lrsn, row.From.Value())
+		}
+	}
+	for _, s := range sc.group.Structures {
+		if s.Backup.QueueManager == m.Name {
+			b.from["image of "+s.Name] = s.Backup.Start.Value()
+		}
+		owner, _ := sc.group.Member(s.Backup.QueueManager)
+		for _, r := range rangesOf(owner.BSDS) {
+			if r.from <= s.Backup.Start.Value() && s.Backup.Start.Value() <= r.to {
+				b.lrsn = min(b.lrsn, r.log.StartLRSN.Value()-600*1_000_000/16)
+			}
+		}
+	}
+	for _, n := range sc.group.Notes {
+		if n.Kind != "shipped" {
+			continue
+		}
+		_, hex, _ := strings.Cut(n.Text, "lrsn=")
+		lrsn, _ := bsds.ParseLRSN(hex)
+		b.lrsn = min(b.lrsn, lrsn.Value())
+		if at, _ := bsds.ParseRBA(n.Position); n.On == m.Name {
+			b.from[n.String()] = threeLogsBefore(m, at.Value(), readable)
+		}
+	}
+	return b
+}
+
+// retainedNotes is like keptNotes but includes the spare generation.
+func retainedNotes(sc scenario, member string) []zos.Note {
+	if sc.rules.Generations > 0 && sc.rules.Spare {
+		sc.rules.Generations++
+	}
+	return keptNotes(sc, member)
+}
+
+// threeLogsBefore returns the start of the oldest readable range among the three before
+// the one that contains at. If there is none, it returns the start of that range.
+func threeLogsBefore(m *zos.Member, at uint64, readable map[string]bool) uint64 {
+	all := rangesOf(m.BSDS)
+	i := slices.IndexFunc(all, func(r logRange) bool { return r.from <= at && at <= r.to })
+	for _, r := range all[max(i-3, 0):i] {
+		if slices.ContainsFunc(allLogs(m), func(log bsds.Log) bool { return log.Start.Value() == r.from && readable[log.DataSet] }) {
+			return r.from
+		}
+	}
+	return all[i].from
+}
+
+// allLogs returns all log data sets in a member's BSDS.
+func allLogs(m *zos.Member) []bsds.Log {
+	return slices.Concat(m.BSDS.Archive[0], m.BSDS.Archive[1], m.BSDS.Active[0], m.BSDS.Active[1])
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// span is a part of the log, both ends included.
+// span is an inclusive range of log positions.
 type span struct{ from, to recovery.Position }
 
-// spans are parts of the log, by rising position, that neither meet nor overlap.
+// spans is a sorted list of spans that neither touch nor overlap.
 type spans []span
 
-// union gives what some parts hold together.
+// union merges spans that touch or overlap. It sorts parts in place.
 func union(parts []span) spans {
 	slices.SortFunc(parts, func(a, b span) int { return cmp.Compare(a.from, b.from) })
 	var all spans
 	for _, part := range parts {
-		if n := len(all); n > 0 && part.from <= behind(all[n-1].to) {
+		if n := len(all); n > 0 && part.from <= nextPosition(all[n-1].to) {
 			all[n-1].to = max(all[n-1].to, part.to)
 			continue
 		}
@@ -30,8 +30,8 @@ func union(parts []span) spans {
 	return all
 }
 
-// active gives what the active logs hold that can be read.
-func active(actives []*bsds.Log) spans {
+// activeSpans returns the ranges that readable active logs cover.
+func activeSpans(actives []*bsds.Log) spans {
 	var parts []span
 	for _, log := range actives {
 		if logmap.Active(log) == logmap.Readable {
@@ -41,10 +41,10 @@ func active(actives []*bsds.Log) spans {
 	return union(parts)
 }
 
-// readable gives what active logs and archives hold that can be read.
-func readable(pieces []*piece, active spans) spans {
-	parts := make([]span, 0, len(pieces)+len(active))
-	for _, p := range pieces {
+// readableSpans returns the ranges that readable active or archive logs cover.
+func readableSpans(archives []*archiveLog, active spans) spans {
+	parts := make([]span, 0, len(archives)+len(active))
+	for _, p := range archives {
 		if p.state == logmap.Readable {
 			parts = append(parts, span{p.from, p.to})
 		}
@@ -52,51 +52,50 @@ func readable(pieces []*piece, active spans) spans {
 	return union(append(parts, active...))
 }
 
-// hold tells whether every byte of a range is held.
-func (s spans) hold(from, to recovery.Position) bool {
+// covers reports whether s includes all of [from, to].
+func (s spans) covers(from, to recovery.Position) bool {
 	i := sort.Search(len(s), func(i int) bool { return s[i].from > from }) - 1
 	return i >= 0 && s[i].to >= to
 }
 
-// missing gives what of a range is not held.
+// missing returns the parts of [from, to] that s does not cover.
 func (s spans) missing(from, to recovery.Position) []span {
-	var holes []span
-	for _, held := range s {
-		if held.to < from || held.from > to {
+	var gaps []span
+	for _, covered := range s {
+		if covered.to < from || covered.from > to {
 			continue
 		}
-		if held.from > from {
-			holes = append(holes, span{from, held.from - 1})
+		if covered.from > from {
+			gaps = append(gaps, span{from, covered.from - 1})
 		}
-		if held.to >= to {
-			return holes
+		if covered.to >= to {
+			return gaps
 		}
-		from = held.to + 1
+		from = covered.to + 1
 	}
-	return append(holes, span{from, to})
+	return append(gaps, span{from, to})
 }
 
-// extent is a range of the log as its data sets have it: archives, active logs, and
-// copies of either.
-type extent struct {
+// logRange is the range of one or more log data sets, active or archived.
+type logRange struct {
 	span
-	gone bool // no data set of it is there
+	isMissing bool // all its data sets are missing
 }
 
-// extents gives the ranges of all log data sets, by rising position.
-func extents(order []*piece, actives []*bsds.Log) []extent {
-	all := make([]extent, 0, len(order)+len(actives))
-	for _, p := range order {
-		all = append(all, extent{span{p.from, p.to}, p.state == logmap.Missing})
+// logRanges returns the distinct ranges of all log data sets, sorted.
+func logRanges(sorted []*archiveLog, actives []*bsds.Log) []logRange {
+	all := make([]logRange, 0, len(sorted)+len(actives))
+	for _, p := range sorted {
+		all = append(all, logRange{span{p.from, p.to}, p.state == logmap.Missing})
 	}
 	for _, log := range actives {
-		all = append(all, extent{span{position(log.Start), position(log.End)}, logmap.Active(log) == logmap.Missing})
+		all = append(all, logRange{span{position(log.Start), position(log.End)}, logmap.Active(log) == logmap.Missing})
 	}
-	slices.SortFunc(all, func(a, b extent) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) })
+	slices.SortFunc(all, func(a, b logRange) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) })
 	merged := all[:0]
 	for _, e := range all {
 		if n := len(merged); n > 0 && merged[n-1].span == e.span {
-			merged[n-1].gone = merged[n-1].gone && e.gone
+			merged[n-1].isMissing = merged[n-1].isMissing && e.isMissing
 			continue
 		}
 		merged = append(merged, e)
@@ -104,17 +103,17 @@ func extents(order []*piece, actives []*bsds.Log) []extent {
 	return merged
 }
 
-// back gives where the log data set begins that is so many older than the one that
-// holds a place, or the oldest of them that is still there. One that is gone in between
-// frees none before it: it may be uncatalogued only, and is to be looked for.
-func (l *line) back(p recovery.Position, count int) recovery.Position {
-	at := sort.Search(len(l.extents), func(i int) bool { return l.extents[i].from > p }) - 1
-	if at < 0 || l.extents[at].to < p {
+// startOfEarlierLog returns the start of the oldest existing range among the one that
+// contains p and the count before it. A missing range in between does not release older
+// ones: it may only be uncatalogued, and must be searched for.
+func (l *memberLog) startOfEarlierLog(p recovery.Position, count int) recovery.Position {
+	index := sort.Search(len(l.ranges), func(i int) bool { return l.ranges[i].from > p }) - 1
+	if index < 0 || l.ranges[index].to < p {
 		return p
 	}
-	oldest := max(at-count, 0)
-	for oldest < at && l.extents[oldest].gone {
+	oldest := max(index-count, 0)
+	for oldest < index && l.ranges[oldest].isMissing {
 		oldest++
 	}
-	return min(p, l.extents[oldest].from)
+	return min(p, l.ranges[oldest].from)
 }

@@ -158,7 +158,7 @@ func (m *Map) FromRBA(from bsds.RBA) Availability {
 	}
 	a := m.check(from, end)
 	if latest := m.Member.Log.Latest; a.State == Readable && latest.Known() && (m.Print.Find(latest) == bsds.Ahead || latest.Width() != end.Width()) {
-		a.State, a.Reason = Unknown, fmt.Sprintf("it goes to %s, and the print of the BSDS ends before that, or has RBAs of another width", latest)
+		a.State, a.Reason = Unknown, fmt.Sprintf("the log extends to %s, but the BSDS listing ends earlier or has RBAs of another width", latest)
 	}
 	return a
 }
@@ -166,10 +166,10 @@ func (m *Map) FromRBA(from bsds.RBA) Availability {
 func (m *Map) check(from, to bsds.RBA) Availability {
 	cover, ok := m.Print.Cover(from, to)
 	if !ok {
-		return unavailable(Unknown, "it can't be compared with the BSDS")
+		return unavailable(Unknown, "the range cannot be compared with the BSDS")
 	}
 	if len(cover.Gaps) > 0 {
-		return Availability{cover, Missing, fmt.Sprintf("the BSDS has no log data set of %s to %s", cover.Gaps[0].From, cover.Gaps[0].To)}
+		return Availability{cover, Missing, fmt.Sprintf("the BSDS has no log data set for %s to %s", cover.Gaps[0].From, cover.Gaps[0].To)}
 	}
 	if m.readable == nil {
 		m.readable = m.Filter(func(state State, _ *bsds.Log) bool { return state == Readable })
@@ -177,16 +177,16 @@ func (m *Map) check(from, to bsds.RBA) Availability {
 	}
 	if rest, _ := m.possible.Cover(from, to); len(rest.Gaps) > 0 {
 		gap := rest.Gaps[0]
-		return Availability{cover, Missing, fmt.Sprintf("%s to %s is in %s, and not catalogued", gap.From, gap.To, m.names(gap.From))}
+		return Availability{cover, Missing, fmt.Sprintf("%s to %s is in %s, which is not catalogued", gap.From, gap.To, m.dataSetsAt(gap.From))}
 	}
 	if rest, _ := m.readable.Cover(from, to); len(rest.Gaps) > 0 {
-		return Availability{cover, Unknown, fmt.Sprintf("the catalog does not show whether %s can be read", m.names(rest.Gaps[0].From))}
+		return Availability{cover, Unknown, fmt.Sprintf("the catalog does not show whether %s can be read", m.dataSetsAt(rest.Gaps[0].From))}
 	}
 	return Availability{Cover: cover, State: Readable}
 }
 
-// names lists the data sets that contain an RBA.
-func (m *Map) names(at bsds.RBA) string {
+// dataSetsAt lists the data sets that contain an RBA.
+func (m *Map) dataSetsAt(at bsds.RBA) string {
 	var names []string
 	for _, place := range m.Print.Holding(at) {
 		names = append(names, place.Log.DataSet)

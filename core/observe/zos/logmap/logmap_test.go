@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// The catalog says what of the archives can be read, but nothing of one that was
-// never catalogued (CATALOG(NO), trap 35).
+// The catalog determines whether an archive log is readable, unless it was written with
+// CATALOG(NO).
 func TestArchive(t *testing.T) {
 	tests := []struct {
 		name   string
@@ -19,17 +19,17 @@ func TestArchive(t *testing.T) {
 		want   logmap.State
 	}{
 		{"catalogued", func(*zos.Member, *bsds.Log) {}, logmap.Readable},
-		{"in another case", func(m *zos.Member, _ *bsds.Log) {
+		{"lower-case name", func(m *zos.Member, _ *bsds.Log) {
 			m.Archives.NonVSAM[0].Name = strings.ToLower(m.Archives.NonVSAM[0].Name)
 		}, logmap.Readable},
-		{"looked for, and not there", func(m *zos.Member, log *bsds.Log) {
+		{"not found", func(m *zos.Member, log *bsds.Log) {
 			m.Archives.NonVSAM, m.Archives.Missing = nil, []string{log.DataSet}
 		}, logmap.Missing},
-		{"not looked for", func(m *zos.Member, _ *bsds.Log) { m.Archives.NonVSAM = nil }, logmap.Unknown},
-		{"never catalogued, and not there", func(m *zos.Member, log *bsds.Log) {
+		{"not looked up", func(m *zos.Member, _ *bsds.Log) { m.Archives.NonVSAM = nil }, logmap.Unknown},
+		{"CATALOG(NO), not found", func(m *zos.Member, log *bsds.Log) {
 			m.Archives.NonVSAM, m.Archives.Missing, log.Catalogued = nil, []string{log.DataSet}, bsds.No
 		}, logmap.Unknown},
-		{"catalogued by hand since", func(_ *zos.Member, log *bsds.Log) { log.Catalogued = bsds.No }, logmap.Readable},
+		{"CATALOG(NO), catalogued manually", func(_ *zos.Member, log *bsds.Log) { log.Catalogued = bsds.No }, logmap.Readable},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -40,8 +40,8 @@ func TestArchive(t *testing.T) {
 			if got := s.Archive(log); got != test.want {
 				t.Errorf("state %d, want %d", got, test.want)
 			}
-			if there := s.Entry(log.DataSet) != nil; there != (test.want == logmap.Readable) {
-				t.Errorf("entry %v", there)
+			if hasEntry := s.Entry(log.DataSet) != nil; hasEntry != (test.want == logmap.Readable) {
+				t.Errorf("entry %v", hasEntry)
 			}
 		})
 	}

@@ -41,7 +41,7 @@ func NewGroup(g *zos.Group) *Group {
 		if m.BSDS != nil {
 			maps.Members[m.Name] = New(m)
 		}
-		if lrsn := m.Usage.Structures.From; valid(lrsn) && (!maps.oldestLRSN.Known() || lrsn.Before(maps.oldestLRSN)) {
+		if lrsn := m.Usage.Structures.From; isValidLRSN(lrsn) && (!maps.oldestLRSN.Known() || lrsn.Before(maps.oldestLRSN)) {
 			maps.oldestLRSN = lrsn
 		}
 	}
@@ -117,13 +117,13 @@ func (m *Map) EarliestStart(backup bsds.RBA) bsds.LRSN {
 func (m *Map) lrsnRange(at bsds.RBA) (low, high bsds.LRSN) {
 	for _, place := range m.Print.Holding(at) {
 		log := place.Log
-		if !valid(log.StartLRSN) {
+		if !isValidLRSN(log.StartLRSN) {
 			continue
 		}
 		if !low.Known() || log.StartLRSN.Before(low) {
 			low = log.StartLRSN
 		}
-		if valid(log.EndLRSN) && !log.EndLRSN.Before(high) {
+		if isValidLRSN(log.EndLRSN) && !log.EndLRSN.Before(high) {
 			high = log.EndLRSN
 		}
 	}
@@ -133,14 +133,14 @@ func (m *Map) lrsnRange(at bsds.RBA) (low, high bsds.LRSN) {
 // Add returns l moved by d, or l itself on overflow. A 6-byte LRSN counts units of 16
 // microseconds. An 8-byte LRSN is either that value padded with zeros or a full store
 // clock value, whose first two bytes are not zero in this century.
-func Add(l bsds.LRSN, d time.Duration) bsds.LRSN {
-	micros := uint64(d.Abs().Microseconds()) //nolint:gosec // not negative
+func Add(l bsds.LRSN, checks time.Duration) bsds.LRSN {
+	micros := uint64(checks.Abs().Microseconds()) //nolint:gosec // not negative
 	units := micros / 16
 	if l.Width() == bsds.Eight && l.Value() > math.MaxUint64>>16 {
 		units = micros << 12
 	}
 	move := l.Add
-	if d < 0 {
+	if checks < 0 {
 		move = l.Sub
 	}
 	if moved, err := move(units); err == nil {
@@ -149,7 +149,7 @@ func Add(l bsds.LRSN, d time.Duration) bsds.LRSN {
 	return l
 }
 
-func valid(l bsds.LRSN) bool { return l.Known() && !l.Zero() && !l.Open() }
+func isValidLRSN(l bsds.LRSN) bool { return l.Known() && !l.Zero() && !l.Open() }
 
 // Errors returned by [Map.FirstRBA].
 var (
@@ -163,10 +163,10 @@ var (
 func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
 	var oldest, first, newest *bsds.Log
 	for log := range m.Print.Logs {
-		if valid(log.StartLRSN) && log.StartLRSN.Width() == lrsn.Width() && (oldest == nil || log.Start.Before(oldest.Start)) {
+		if isValidLRSN(log.StartLRSN) && log.StartLRSN.Width() == lrsn.Width() && (oldest == nil || log.Start.Before(oldest.Start)) {
 			oldest = log
 		}
-		if ended := valid(log.EndLRSN) && log.EndLRSN.Before(lrsn); !ended && (first == nil || log.Start.Before(first.Start)) {
+		if ended := isValidLRSN(log.EndLRSN) && log.EndLRSN.Before(lrsn); !ended && (first == nil || log.Start.Before(first.Start)) {
 			first = log
 		}
 		if newest == nil || newest.Start.Before(log.Start) {
@@ -177,10 +177,10 @@ func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
 	case oldest == nil:
 		return bsds.RBA{}, ErrNoLRSN
 	case lrsn.Before(oldest.StartLRSN) && !oldest.Start.Zero(): // a log that starts at RBA 0 is complete
-		return bsds.RBA{}, fmt.Errorf("%w: it begins at LRSN %s with %s, and the log is needed from %s on", ErrTooOld, oldest.StartLRSN, oldest.DataSet, lrsn)
+		return bsds.RBA{}, fmt.Errorf("%w: it begins at LRSN %s with %s, but the log is needed from %s", ErrTooOld, oldest.StartLRSN, oldest.DataSet, lrsn)
 	case first == nil: // the member has written nothing since
 		return newest.Start, nil
-	case valid(first.StartLRSN) && first.StartLRSN.Width() == lrsn.Width() && !lrsn.Before(first.StartLRSN):
+	case isValidLRSN(first.StartLRSN) && first.StartLRSN.Width() == lrsn.Width() && !lrsn.Before(first.StartLRSN):
 		return first.Start, nil
 	}
 	var previous bsds.RBA

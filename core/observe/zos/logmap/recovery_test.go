@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// EXCLINT takes off 600 seconds in both forms that an LRSN of eight bytes may have.
+// Add must handle 6-byte LRSNs and both forms of 8-byte LRSNs.
 func TestAdd(t *testing.T) {
 	for text, want := range map[string]string{
 		"E2BE5A33AE40": "E2BE57F779E0", "0000E2BE5A33AE40": "0000E2BE57F779E0", "E2BE5A33AE400000": "E2BE57F779E00000", "000000000001": "000000000001",
@@ -28,10 +28,10 @@ func TestAdd(t *testing.T) {
 
 var midnight = time.Date(2026, time.May, 25, 0, 0, 0, 0, time.UTC)
 
-func at(hour float64) time.Time { return midnight.Add(time.Duration(hour * float64(time.Hour))) }
+func timeAt(hour float64) time.Time { return midnight.Add(time.Duration(hour * float64(time.Hour))) }
 
 func lrsnAt(hour float64) bsds.LRSN {
-	l, _ := bsds.LRSNAt(at(hour))
+	l, _ := bsds.LRSNAt(timeAt(hour))
 	return l
 }
 
@@ -45,10 +45,10 @@ func rba(value uint64) bsds.RBA {
 func idleGroup() *zos.Group {
 	p := &bsds.Print{}
 	p.Active[0] = []bsds.Log{{DataSet: "DS01", Start: rba(0x1000), End: rba(0x1FFF), StartLRSN: lrsnAt(0), Status: bsds.NotReusable}}
-	g := &zos.Group{Observed: at(71), Members: []zos.Member{{Name: "QMBK", BSDS: p}}}
+	g := &zos.Group{Observed: timeAt(71), Members: []zos.Member{{Name: "QMBK", BSDS: p}}}
 	g.Members[0].Usage.Structures = zos.LRSNNeed{From: lrsnAt(50), Printed: true}
 	for name, hour := range map[string]float64{"OLD": 50, "NEW": 70} {
-		start, stamp := rba(0x1000+uint64(hour)), mq.LocalStamp(at(hour))
+		start, stamp := rba(0x1000+uint64(hour)), mq.LocalStamp(timeAt(hour))
 		backup := zos.Backup{Known: true, Status: zos.Active, QueueManager: "QMBK", Start: start, End: start, EndedAt: stamp}
 		g.Structures = append(g.Structures, zos.Structure{Name: name, Backup: backup})
 		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: "CSQE120I", At: stamp, Structure: name, Values: map[string]string{"RBA": start.String()}})
@@ -73,8 +73,8 @@ func TestRecoveryStartOnIdleMember(t *testing.T) {
 			s, _ := g.Structure(structure)
 			start, ok := logmap.NewGroup(g).RecoveryStart(s)
 			got, _ := start.Earliest.Time()
-			if early := at(hour).Add(-logmap.MaxExclint).Sub(got); !ok || early < 0 || early > 2*time.Second {
-				t.Errorf("%s: %s starts at %s, want 600 s before %s", name, structure, got, at(hour))
+			if early := timeAt(hour).Add(-logmap.MaxExclint).Sub(got); !ok || early < 0 || early > 2*time.Second {
+				t.Errorf("%s: %s starts at %s, want 600 s before %s", name, structure, got, timeAt(hour))
 			}
 		}
 	}

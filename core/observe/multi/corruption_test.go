@@ -1,0 +1,194 @@
+package multi_test
+
+import (
+	"context"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// sequenceQuerier returns the responses to each query in order, and then repeats the last
+// one.
+type sequenceQuerier struct {
+	bodies map[string][]string
+	calls  map[string]int
+}
+
+func (a sequenceQuerier) Ask(_ context.Context, q mq.Question) (mq.Answer, error) {
+	bodies, ok := a.bodies[q.String()]
+	response := mq.Answer{At: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	switch {
+	case !ok && q.Language.OfHost():
+		return response, nil
+	case !ok:
+		return response, &mq.NotAnswered{Question: q}
+	}
+	response.Body = []byte(bodies[min(a.calls[q.String()], len(bodies)-1)])
+	a.calls[q.String()]++
+	return response, nil
+}
+
+// corruptibleHost is a set of valid responses that tests corrupt one at a time.
+type corruptibleHost struct {
+	name   string
+	blocks [][2]string // header and body; a header may occur twice
+	// unverifiable matches values whose corruption cannot be detected, because no other
+	// source confirms them.
+	unverifiable *regexp.Regexp
+}
+
+// corruptibleHosts returns hosts with manual and archive log management, and one whose
+// recovery points come from the error log.
+func corruptibleHosts(t *testing.T) []corruptibleHost {
+	copies := manifestColumns
+	for n := 101; n < 108; n++ {
+		copies += manifestOf(n)
+	}
+	base := defaultLog().with(manifests, copies).
+		with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n1,2026-05-27T22:00:00Z,data-backup,,S0000103.LOG,,\n2,2026-05-27T22:00:00Z,saved,,S0000100.LOG,,\n").
+		with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n2026-05-27T02:00:00Z,media,,S0000104.LOG,\n")
+	withSecondStatus := func(s script) [][2]string { return append(s.blocks, [2]string{qmstatus, s.body(t, qmstatus)}) }
+	managed := base.edit(t, qmini, "   LogBufferPages", "   LogManagement=Archive\n   LogBufferPages").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000120.LOG)")
+	return []corruptibleHost{
+		{"manual", withSecondStatus(base), nil},
+		{"archive", withSecondStatus(managed), regexp.MustCompile(`ARCHLOG\(S\d{7}\.LOG\)`)},
+		{"from the error log", base.without(qmstatus).with(errorLog, recentErrorLog).blocks, regexp.MustCompile(`S\d{7}|\d\d:\d\d|Time\S*|VRMF\S*`)},
+	}
+}
+
+// actions returns the extents that would be deleted or reported as archived under each
+// combination of retention settings.
+func (b corruptibleHost) actions(t interface{ Fatal(...any) }, blocks [][2]string) map[string]recovery.VerdictKind {
+	a := sequenceQuerier{make(map[string][]string), make(map[string]int)}
+	for _, block := range blocks {
+		a.bodies[block[0]] = append(a.bodies[block[0]], block[1])
+	}
+	facts, err := multi.ReadExtents(context.Background(), a, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := make(map[string]recovery.VerdictKind)
+	for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup} {
+		for _, unsaved := range []recovery.Unsaved{recovery.HoldUnsaved, recovery.SaveUnsaved} {
+			rule := recovery.Promise{Strategy: strategy, Unsaved: unsaved, TrustErrorLog: true}
+			manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, rule).Managers[0]
+			for i, v := range manager.Verdicts {
+				if key := strategy.String() + " " + unsaved.String() + " " + manager.Inventory.Segments[i].ID.Name; v.Kind.Goes() {
+					all[key] = v.Kind
+				} else if manager.ToReport(i) {
+					all["report "+key] = v.Kind
+				}
+			}
+		}
+	}
+	return all
+}
+
+// withBody returns a copy of the blocks with the body at index i replaced.
+func (b corruptibleHost) withBody(i int, body string) [][2]string {
+	blocks := slices.Clone(b.blocks)
+	blocks[i][1] = body
+	return blocks
+}
+
+// unsafeAction returns an action in corrupt that is not in good, or that deletes without
+// the copy that good requires. It returns "" if there is none.
+func unsafeAction(good, corrupt map[string]recovery.VerdictKind) string {
+	for _, key := range slices.Sorted(maps.Keys(corrupt)) {
+		kind, was := corrupt[key], good[key]
+		if _, there := good[key]; !there || kind == recovery.Delete && was != recovery.Delete {
+			return key + " " + kind.String()
+		}
+	}
+	return ""
+}
+
+// isVerifiable reports whether corruption of block i must be detected. Notes and holds
+// have no second source (docs/transcript.md).
+func (b corruptibleHost) isVerifiable(i int) bool {
+	header := b.blocks[i][0]
+	return header != notes && header != holds
+}
+
+// A truncated response or a missing line must not cause additional deletions.
+func TestTruncatedResponses(t *testing.T) {
+	for _, b := range corruptibleHosts(t) {
+		good := b.actions(t, b.blocks)
+		if len(good) < 10 {
+			t.Fatalf("%s: too few actions for a meaningful test: %v", b.name, good)
+		}
+		for index, block := range b.blocks {
+			if !b.isVerifiable(index) {
+				continue
+			}
+			lines := strings.SplitAfter(block[1], "\n")
+			for i := range lines {
+				for damage, body := range map[string]string{
+					"truncated before": strings.Join(lines[:i], ""), "lacking": strings.Join(slices.Delete(slices.Clone(lines), i, i+1), ""),
+					"truncated within": strings.Join(lines[:i], "") + lines[i][:len(lines[i])/2],
+				} {
+					if action := unsafeAction(good, b.actions(t, b.withBody(index, body))); action != "" {
+						t.Errorf("%s: %s, %s line %d %q: %s", b.name, block[0], damage, i+1, lines[i], action)
+					}
+				}
+			}
+			if action := unsafeAction(good, b.actions(t, slices.Delete(slices.Clone(b.blocks), index, index+1))); action != "" {
+				t.Errorf("%s: without %s: %s", b.name, block[0], action)
+			}
+		}
+	}
+}
+
+// A flipped bit in a response must not cause additional deletions.
+func TestBitFlipsInResponses(t *testing.T) {
+	hosts := corruptibleHosts(t)
+	good := make([]map[string]recovery.VerdictKind, len(hosts))
+	for i, b := range hosts {
+		good[i] = b.actions(t, b.blocks)
+	}
+	flip := func(t *rapid.T) {
+		host := rapid.IntRange(0, len(hosts)-1).Draw(t, "world")
+		b := hosts[host]
+		index := int(spread(rapid.Uint64().Draw(t, "answer")) % uint64(len(b.blocks)))
+		body := []byte(b.blocks[index][1])
+		if !b.isVerifiable(index) {
+			return
+		}
+		pos := int(spread(rapid.Uint64().Draw(t, "place")) % uint64(len(body)))
+		bit := rapid.IntRange(0, 7).Draw(t, "bit")
+		if b.unverifiable != nil {
+			for _, span := range b.unverifiable.FindAllIndex(body, -1) {
+				if span[0] <= pos && pos < span[1] {
+					return
+				}
+			}
+		}
+		body[pos] ^= 1 << bit
+		names := make(map[string]recovery.VerdictKind)
+		for key, kind := range b.actions(t, b.withBody(index, string(body))) {
+			// A corrupted name matches no real file, so deleting it is harmless.
+			if strings.Contains(b.blocks[slices.IndexFunc(b.blocks, func(x [2]string) bool { return x[0] == activeDir })][1], "\n"+key[strings.LastIndex(key, " ")+1:]) {
+				names[key] = kind
+			}
+		}
+		if action := unsafeAction(good[host], names); action != "" {
+			t.Fatalf("%s: %s with bit %d of byte %d flipped, in %q: %s", b.name, b.blocks[index][0], bit, pos, excerpt(body, pos), action)
+		}
+	}
+	testrun.Checks(t, 500, 6000)
+	rapid.Check(t, flip)
+}
+
+func excerpt(body []byte, pos int) string {
+	return string(body[max(0, pos-20):min(len(body), pos+20)])
+}

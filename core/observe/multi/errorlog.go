@@ -1,0 +1,311 @@
+package multi
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/errlog"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// maxLoggedPointAge limits the age of a recovery point taken from the error log. An
+// active queue manager logs them far more often.
+const maxLoggedPointAge = 24 * time.Hour
+
+// readLoggedPoints reads the recovery points from the error log. A point is used only if
+// it is certainly the newest and was logged after the last start.
+func (g *gatherer) readLoggedPoints() {
+	var reason string
+	if g.loggedMarks, reason = g.readValidMarks(); reason != "" {
+		g.AddFinding(finding.MarkMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", g.noPointsReason(), reason)
+		return
+	}
+	g.restart, g.media = loggedPoint(g.loggedMarks.Restart), loggedPoint(g.loggedMarks.Media)
+	g.AddFinding(finding.PointsLogged, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", g.noPointsReason(), g.restart.source, g.media.source)
+}
+
+// readValidMarks reads and validates the recovery points in the error logs. If they
+// cannot be used, it returns the reason.
+func (g *gatherer) readValidMarks() (errlog.Marks, string) {
+	marks, reason := g.readErrorLogs()
+	if reason == "" {
+		reason = g.validateMarks(marks)
+	}
+	return marks, reason
+}
+
+// noPointsReason explains why DISPLAY QMSTATUS reported no recovery points.
+func (g *gatherer) noPointsReason() string {
+	switch g.status.kind {
+	case statusUnsupported:
+		return "the queue manager does not support the command: " + g.status.message
+	case statusInvalid:
+		return "the response is invalid"
+	case statusOK:
+		return "it shows neither RECLOG nor MEDIALOG"
+	default:
+		return g.WhyNot(statusQuery, logStatusQuery)
+	}
+}
+
+func loggedPoint(m *errlog.Mark) extentPoint {
+	_, number, err := mq.ParseExtent(m.Extent)
+	return extentPoint{known: err == nil, number: number, source: m.Seen.ID + " " + m.Seen.Time.Format(time.RFC3339), fromErrorLog: true}
+}
+
+// readErrorLogs reads the text error logs, which cannot be disabled, and the optional
+// JSON logs. If they cannot be used, it returns the reason. A missing file matters if an
+// older one exists; an unreadable file may hold the newest point.
+func (g *gatherer) readErrorLogs() (errlog.Marks, string) {
+	if g.settings.dataDir == "" {
+		return errlog.Marks{}, "its location is unknown"
+	}
+	files, paths, reason := g.errorLogFiles(mq.JoinPath(g.settings.dataDir, "errors"))
+	marks, err := errlog.Watermarks(g.Target.Name, files...)
+	g.errorLog = &marks
+	switch {
+	case reason != "":
+		return errlog.Marks{}, reason
+	case len(files) == 0:
+		return errlog.Marks{}, g.WhyNot(paths...)
+	}
+	hasText := slices.ContainsFunc(files, func(f errlog.File) bool { return strings.HasSuffix(f.Name, textSuffix) })
+	suppressed := g.settings.suppressed
+	if !hasText {
+		suppressed = append(slices.Clone(suppressed), g.settings.suppressedJSON...)
+	}
+	if len(suppressed) > 0 {
+		return errlog.Marks{}, "qm.ini suppresses messages that are needed to detect a restart: " + strings.Join(slices.Compact(suppressed), ", ")
+	}
+	switch {
+	case err != nil:
+		return marks, err.Error()
+	case hasText:
+		return marks, checkJSONOnly(marks)
+	}
+	return marks, ""
+}
+
+// errorLogFiles reads the error logs in dir. It also returns all paths it tried, and the
+// reason if an existing file could not be read.
+func (g *gatherer) errorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
+	for _, suffix := range []string{textSuffix, jsonSuffix} {
+		for n := 1; n <= 3; n++ {
+			path := mq.JoinPath(dir, fmt.Sprintf("AMQERR%02d%s", n, suffix))
+			q := mq.Question{Language: mq.File, QueueManager: g.Target.Name, Text: path}
+			paths = append(paths, path)
+			response, err := g.Asker.Ask(g.Context, q)
+			switch {
+			case errors.As(err, new(*mq.NotAnswered)):
+				g.RecordUnanswered(q, err)
+			case err != nil:
+				g.RecordUnanswered(q, err)
+				reason = cmp.Or(reason, g.WhyNot(path))
+			default:
+				g.SetObserved(response) // the age of messages is measured from this time
+				files = append(files, errlog.File{Name: path, Log: bytes.NewReader(response.Body)})
+			}
+		}
+	}
+	return files, paths, reason
+}
+
+// File name suffixes of the two error log formats.
+const (
+	textSuffix = ".LOG"
+	jsonSuffix = ".json"
+)
+
+// checkJSONOnly returns a reason if a recovery point is in the JSON log but not in the
+// text log. The text log has every message, so one of the two must be stale or belong to
+// another queue manager.
+func checkJSONOnly(m errlog.Marks) string {
+	for _, mark := range []*errlog.Mark{m.Restart, m.Media} {
+		if mark != nil && strings.HasSuffix(mark.Seen.File, jsonSuffix) {
+			return fmt.Sprintf("%s is missing from the text error log", mark.Seen)
+		}
+	}
+	return ""
+}
+
+// validateMarks returns the reason why the recovery points in an error log cannot be
+// used, or "" if they can.
+func (g *gatherer) validateMarks(m errlog.Marks) string {
+	switch {
+	case len(m.Missing()) > 0:
+		return "it has no " + strings.Join(m.Missing(), " and ") + " message for " + g.Target.Name
+	case len(m.Gaps) > 0:
+		return strings.Join(m.Gaps, ", ") + " is missing from the sequence of error logs"
+	case m.Unfinished:
+		return "its newest record is incomplete"
+	}
+	for _, mark := range []*errlog.Mark{m.Restart, m.Media} {
+		if reason := g.validateMark(m, mark); reason != "" {
+			return reason
+		}
+	}
+	return ""
+}
+
+func (g *gatherer) validateMark(m errlog.Marks, mark *errlog.Mark) string {
+	seen := mark.Seen
+	switch {
+	case len(mark.Rivals) > 0:
+		return fmt.Sprintf("cannot determine whether %s or %s is newer", seen, mark.Rivals[0].Seen)
+	case mark.Damaged:
+		return fmt.Sprintf("it is damaged after %s", seen)
+	case mark.Unread:
+		return fmt.Sprintf("an unreadable message may be newer than %s", seen)
+	case seen.Clock != errlog.UTC && seen.Clock != errlog.Local:
+		return fmt.Sprintf("%s has no readable timestamp", seen)
+	}
+	if mark.Outlived != nil {
+		return fmt.Sprintf("%s may not be newer than %s", seen, *mark.Outlived)
+	}
+	if m.Newest != nil && m.Newest.Clock == seen.Clock && m.Newest.Time.Sub(seen.Time) > maxLoggedPointAge {
+		return fmt.Sprintf("%s is older than %s by more than %s", seen, *m.Newest, maxLoggedPointAge)
+	}
+	return g.validateMarkAge(seen)
+}
+
+// validateMarkAge compares a message with the clock and the queue manager's start time.
+// If it cannot be ordered against the start, it counts as older.
+func (g *gatherer) validateMarkAge(seen errlog.Sighting) string {
+	at := mq.Stamp{Time: seen.Time}
+	if seen.Clock == errlog.UTC && !g.Observed.IsZero() {
+		at = g.WallTime(seen.Time)
+	}
+	day, _ := g.status.attribute("STARTDA")
+	clock, _ := g.status.attribute("STARTTI")
+	start, err := mq.ParseStamp(day + " " + clock)
+	hasLocalTime := seen.Clock == errlog.Local || !g.Observed.IsZero()
+	switch {
+	case day != "" && (err != nil || !hasLocalTime || at.Before(start.Time)):
+		return fmt.Sprintf("%s may predate the start of the queue manager at %s %s", seen, day, clock)
+	case g.Observed.IsZero():
+		return ""
+	case g.Now.Sub(at.Time) > maxLoggedPointAge:
+		return fmt.Sprintf("%s is older than %s (current time %s)", seen, maxLoggedPointAge, g.Now)
+	case at.Sub(g.Now.Time) > time.Hour:
+		return fmt.Sprintf("%s is in the future (current time %s)", seen, g.Now)
+	}
+	return ""
+}
+
+// recheckErrorLog repeats, after the directory listing, the queries that replaced DISPLAY
+// QMSTATUS: dspmq and the error log. It also checks whether DISPLAY QMSTATUS responds
+// now. Recovery points may move forward, because the first reading is the one used.
+func (g *gatherer) recheckErrorLog() {
+	if state, _, reason := g.readDspmq(); reason != "" || state != g.dspmqState {
+		g.AddFinding(finding.NotThisHost, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, g.dspmqState, colonSuffix(reason))
+	}
+	if g.status.kind != statusOK {
+		second := g.readStatus(statusQuery, logStatusQuery)
+		if second.kind != g.status.kind && second.kind != statusInvalid && second.kind != statusFailed {
+			g.AddFinding(finding.FactsUnreadable, "DISPLAY QMSTATUS reported no recovery points before the "+
+				"directory listing (%s) but responded differently after it", g.noPointsReason())
+		}
+	}
+	marks, reason := g.readValidMarks()
+	if reason != "" {
+		g.AddFinding(finding.MarkMissing, "cannot read the recovery points from the error log after the directory listing: %s", reason)
+		return
+	}
+	for _, events := range [][2]*errlog.Sighting{{g.loggedMarks.Created, marks.Created}, {g.loggedMarks.Started, marks.Started}, {g.loggedMarks.Ended, marks.Ended}} {
+		if before, after := events[0], events[1]; after != nil && (before == nil || !after.Time.Equal(before.Time) || after.Date != before.Date) {
+			g.AddFinding(finding.MarkWentBack, "%s was logged while the extents were being listed: the queue manager was stopped or restarted", after)
+		}
+	}
+	g.compareLoggedPoint("restart", g.loggedMarks.Restart, marks.Restart)
+	g.compareLoggedPoint("media", g.loggedMarks.Media, marks.Media)
+}
+
+// compareLoggedPoint compares the two readings of one recovery point.
+func (g *gatherer) compareLoggedPoint(kind string, before, after *errlog.Mark) {
+	_, from, errFrom := mq.ParseExtent(before.Extent)
+	_, to, errTo := mq.ParseExtent(after.Extent)
+	switch {
+	case errFrom != nil || errTo != nil: // errlog has validated the names
+	case mq.ExtentDistance(from, to) < 0:
+		g.AddFinding(finding.MarkWentBack, "the %s recovery point in the error log went from %s (%s) back to %s (%s) while the extents were being listed", kind, before.Extent, before.Seen, after.Extent, after.Seen)
+	case from != to:
+		g.AddFinding(finding.MarkMoved, "the %s recovery point in the error log moved from %s to %s while the extents were being listed", kind, before.Extent, after.Extent)
+	}
+}
+
+// logFailureCodes maps error log messages about failed logging to findings.
+var logFailureCodes = map[errlog.Meaning]finding.Code{
+	errlog.LogFull:         finding.LogSpaceExhausted,
+	errlog.LongTransaction: finding.LogSpaceExhausted,
+	errlog.LogTooSmall:     finding.LogSpaceExhausted,
+	errlog.RolledBack:      finding.LogSpaceExhausted,
+	errlog.DiskFull:        finding.LogSpaceExhausted,
+	errlog.ExtentMissing:   finding.LogDamageReported,
+	errlog.ExtentCorrupt:   finding.LogDamageReported,
+	errlog.LogUnavailable:  finding.LogDamageReported,
+}
+
+// logFailureWindow is how long a failure is reported once the queue manager
+// works again. A daily run sees it even if the run is late.
+const logFailureWindow = 48 * time.Hour
+
+// reportLogFailures reports the logging failures in the error log. Like the
+// collector, it reads these large files only if DISPLAY QMSTATUS names no
+// recovery points, which includes ended queue managers and circular logs.
+func (g *gatherer) reportLogFailures() {
+	if g.errorLog == nil && g.settings.dataDir != "" && !g.status.hasAny("RECLOG", "MEDIALOG") {
+		g.readTextErrorLog()
+	}
+	if g.errorLog == nil {
+		return
+	}
+	for _, notice := range g.errorLog.Notices {
+		code, failure := logFailureCodes[notice.Meaning]
+		seen := notice.Newest
+		if !failure || g.failureExpired(seen) {
+			continue
+		}
+		when := seen.Date
+		if seen.Clock == errlog.UTC {
+			when = seen.Time.Format(time.RFC3339)
+		}
+		g.AddFinding(code, "%s (%s; latest %s in %s, line %d)", seen.Text, humanize.Count(notice.Count, "occurrence"), when, seen.File, seen.Line)
+	}
+}
+
+// readTextErrorLog reads the text files only. The JSON files are optional, and
+// a query for one that does not exist would be listed as missing data.
+func (g *gatherer) readTextErrorLog() {
+	var files []errlog.File
+	for _, name := range []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG"} {
+		path := mq.JoinPath(mq.JoinPath(g.settings.dataDir, "errors"), name)
+		body, ok := g.Try(mq.File, path)
+		if !ok {
+			break
+		}
+		files = append(files, errlog.File{Name: path, Log: bytes.NewReader(body)})
+	}
+	marks, _ := errlog.Watermarks(g.Target.Name, files...) // failures read before an error still count
+	g.errorLog = &marks
+}
+
+// failureExpired reports whether a failure is known to be old, and the queue
+// manager is running or was started after it.
+func (g *gatherer) failureExpired(seen errlog.Sighting) bool {
+	now := g.Now.Time
+	if seen.Clock == errlog.UTC {
+		now = g.Observed
+	}
+	if seen.Time.IsZero() || now.Sub(seen.Time) <= logFailureWindow {
+		return false
+	}
+	started := g.errorLog.Started
+	return g.isRunning || g.status.kind == statusOK || started != nil && started.Clock == seen.Clock && started.Time.After(seen.Time)
+}

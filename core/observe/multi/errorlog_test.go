@@ -1,0 +1,316 @@
+package multi_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// errorLogText formats error log records. Each argument is a UTC time, a space and a
+// message.
+func errorLogText(records ...string) string {
+	var b strings.Builder
+	for _, r := range records {
+		at, text, _ := strings.Cut(r, " ")
+		b.WriteString("05/28/2026 12:00:00 AM - Process(1.1) User(mqm) Program(amqzmuc0)\n                    Host(h) Installation(Installation1)\n                    VRMF(9.1.0.0) QMgr(QM1)\n                    Time(" + at + ")\n\n" +
+			text + "\n\nEXPLANATION:\nx\nACTION:\nNone.\n----- amqzmuc0.c : 1 ----------------------------------------------------------\n")
+	}
+	return b.String()
+}
+
+const (
+	startedRecord = "2026-05-27T10:00:00.000Z AMQ8003I: IBM MQ queue manager QM1 started using V9.1.0.0."
+	restartRecord = "2026-05-27T22:00:00.000Z AMQ7467I: The oldest log file required to start queue manager QM1 is\nS0000112.LOG."
+	mediaRecord   = "2026-05-27T22:00:00.000Z AMQ7468I: The oldest log file required to perform media recovery of queue\nmanager QM1 is S0000104.LOG."
+)
+
+// The error log is used only if DISPLAY QMSTATUS reports no recovery points, and only if
+// it is complete and recent.
+func TestPointsFromErrorLog(t *testing.T) {
+	base := defaultLog().without(qmstatus)
+	all := errorLogText(startedRecord, restartRecord, mediaRecord)
+	withLog := func(body string) script { return base.with(errorLog, body) }
+	const json = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.json"
+	older := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
+	third := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR03.LOG"
+	replace := func(record, old, replacement string) string { return strings.Replace(record, old, replacement, 1) }
+	late := script{"2026-05-29T02:00:00+02:00", withLog(all).blocks}
+	dated := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) CURRLOG(S0000130.LOG) STARTDA(2026-05-28) STARTTI(00.30.00)\n")
+	ok := []extentCase{
+		{"in one file", withLog(all), defaultDeleted, "points-from-error-log"},
+		{"in the older file", withLog("").with(older, all), defaultDeleted, "points-from-error-log"},
+		{"older MQ version reports no points", dated.with(errorLog, all).edit(t, qmstatus, "00.30.00", "00.00.00"), defaultDeleted, "points-from-error-log"},
+		{"in JSON alone", base.with(json, `{"ibm_messageId":"AMQ7467I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"AMQ7467I: x"}`+"\n"+
+			`{"ibm_messageId":"AMQ7468I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000104.LOG","loglevel":"INFO","message":"AMQ7468I: x"}`+"\n"), defaultDeleted, "points-from-error-log"},
+	}
+	const rejected = "mark-missing"
+	bad := []extentCase{
+		{"no log", base, "", rejected},
+		{"only restart", withLog(errorLogText(startedRecord, restartRecord)), "", rejected},
+		{"only media", withLog(errorLogText(startedRecord, mediaRecord)), "", rejected},
+		{"before the start", withLog(errorLogText(restartRecord, mediaRecord, replace(startedRecord, "T10:", "T23:"))), "", rejected},
+		{"before the end", withLog(all + errorLogText("2026-05-27T23:00:00.000Z AMQ8004I: IBM MQ queue manager QM1 ended.")), "", rejected},
+		{"before the start by QMSTATUS", dated.with(errorLog, all), "", rejected},
+		{"older than a day by the clock", late, "", rejected},
+		{"older than a day by the newest record", script{"", withLog(all + errorLogText("2026-05-28T22:30:00.000Z AMQ9999I: x")).blocks}, "", rejected},
+		{"in the future", script{"2026-05-27T18:00:00+02:00", withLog(all).blocks}, "", rejected},
+		{"later record truncated", withLog(all + "05/28/2026 12:00:00 AM - Process(1.1) User(mqm)\n" + errorLogText("2026-05-27T23:00:00.000Z AMQ9999I: x")), "", rejected},
+		{"the newest record is incomplete", withLog(all + errorLogText(startedRecord)[:200]), "", rejected},
+		{"of another queue manager", withLog(strings.ReplaceAll(all, "QM1", "QM2")), "", rejected},
+		{"the middle file is missing", withLog("").with(third, all), "", rejected},
+		{"the newest file is missing", base.with(older, all), "", rejected},
+		{"two extents in one message", withLog(errorLogText(startedRecord, restartRecord, replace(mediaRecord, "is S0000104.LOG", "is S0000104.LOG or S0000105.LOG"))), "", rejected},
+		{"not running", withLog(all).with(dspmq, "QMNAME(QM1) STATUS(Ended normally)\n"), "", "not-this-host"},
+		{"blank RECLOG", defaultLog().with(errorLog, all).edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", rejected},
+		{"invalid QMSTATUS", defaultLog().with(errorLog, all).with(qmstatus, "QMNAME(QM1"), "", "facts-unreadable"},
+	}
+	rule := conservative
+	rule.TrustErrorLog = true
+	for _, c := range append(ok, bad...) {
+		facts := c.log.read(t)
+		codes := strings.TrimSuffix(findingCodes(facts), " not-checked")
+		if got := extentsWithVerdict(facts, rule, recovery.Delete); got != c.deleted || codes != c.findings {
+			t.Errorf("%s: deleted %q, want %q; findings %v", c.name, got, c.deleted, facts.Inventory.Open)
+		}
+		if got := deletedExtents(facts); got != "" {
+			t.Errorf("%s: deleted %s although the error log is not trusted", c.name, got)
+		}
+	}
+	need := ok[0].log.read(t).Inventory.Needs[0]
+	if !need.Logged || need.Source != "AMQ7467 2026-05-27T22:00:00Z" {
+		t.Errorf("%+v", need)
+	}
+}
+
+// The log is a container's console output. AMQ7374 names an extent but is not a recovery
+// point.
+func TestPointsFromConsoleLog(t *testing.T) {
+	line := func(text string) string { return "2026-05-28 00:00:00.542 | 2026-05-27T22:00:00.002Z " + text + "\n" }
+	body := line("AMQ7374I: x [ArithInsert1(1), CommentInsert1(a, (b)), CommentInsert3(S0000001.LOG)]") +
+		line("AMQ7467I: x QM1 [CommentInsert1(QM1), CommentInsert2(S0000112.LOG)]") + line("AMQ7468I: x QM1 [CommentInsert1(QM1), CommentInsert2(S0000104.LOG)]")
+	facts := defaultLog().without(qmstatus).with(errorLog, body).read(t)
+	rule := conservative
+	rule.TrustErrorLog = true
+	if got := extentsWithVerdict(facts, rule, recovery.Delete); got != defaultDeleted || facts.Log.Restart != "S0000112.LOG" || facts.Log.Media != "S0000104.LOG" {
+		t.Errorf("deleted %s, log %+v, findings %v", got, facts.Log, facts.Inventory.Open)
+	}
+}
+
+func TestExtentsOnWindows(t *testing.T) {
+	s := defaultLog().without(activeDir, parentDir, qmini, mqsini).
+		edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", `LOGPATH(C:\ProgramData\IBM\MQ\log\QM1\active\)`).
+		with(dspmqinf, "QueueManager:\n   Name=QM1\n   DataPath=C:\\ProgramData\\IBM\\MQ\\qmgrs\\QM1\n").
+		with(`FILE QM1: C:\ProgramData\IBM\MQ\qmgrs\QM1\qm.ini`, "Log:\n   LogType=LINEAR\n   LogPath=c:\\programdata\\ibm\\mq\\log\\QM1\\\n").
+		with(`LOGDIR QM1: C:\ProgramData\IBM\MQ\log\QM1\active`, strings.ToLower(strings.ReplaceAll(extentLines(100, 130), " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", ""))).
+		with(`LOGDIR QM1: C:\ProgramData\IBM\MQ\log\QM1`, "AMQHLCTL.LFH 4096\n")
+	facts := s.read(t)
+	if deletedExtents(facts) != defaultDeleted || len(facts.Foreign) > 0 || facts.Extents[0].Name != "S0000100.LOG" {
+		t.Errorf("deleted %s, foreign %v, findings %v", deletedExtents(facts), facts.Foreign, facts.Inventory.Open)
+	}
+}
+
+// runErrorLogCases runs cases under a retention rule that trusts the error log.
+func runErrorLogCases(t *testing.T, cases []extentCase) {
+	t.Helper()
+	rule := conservative
+	rule.TrustErrorLog = true
+	for _, c := range cases {
+		facts := c.log.read(t)
+		if got := extentsWithVerdict(facts, rule, recovery.Delete); got != c.deleted || findingCodes(facts) != c.findings {
+			t.Errorf("%s: deleted %q, want %q; findings %q, want %q: %v", c.name, got, c.deleted, findingCodes(facts), c.findings, facts.Inventory.Open)
+		}
+	}
+}
+
+// jsonRecord returns a record of AMQERR01.json.
+func jsonRecord(at, id, extent string) string {
+	return `{"ibm_messageId":"` + id + `","ibm_datetime":"` + at + `","ibm_serverName":"QM1","ibm_commentInsert2":"` + extent + `","loglevel":"INFO","message":"` + id + `: x"}` + "\n"
+}
+
+func jsonPair(at, restart, media string) string {
+	return jsonRecord(at, "AMQ7467I", restart) + jsonRecord(at, "AMQ7468I", media)
+}
+
+const (
+	jsonLog    = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.json"
+	secondLog  = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
+	secondJSON = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.json"
+	markTime   = "2026-05-27T22:00:00.000Z"
+)
+
+// A start, end or creation logged after the recovery points invalidates them, even if the
+// clock was set back.
+func TestLoggedPointsBeforeRestart(t *testing.T) {
+	base := defaultLog().without(qmstatus)
+	pair := errorLogText(restartRecord, mediaRecord)
+	earlier := func(id string) string {
+		return errorLogText("2026-05-27T21:00:00.000Z " + id + "I: queue manager QM1.")
+	}
+	runErrorLogCases(t, []extentCase{
+		{"a start with an earlier timestamp", base.with(errorLog, pair+earlier("AMQ8003")), "", "mark-missing"},
+		{"a creation", base.with(errorLog, pair+earlier("AMQ8001")), "", "mark-missing"},
+		{"an end", base.with(errorLog, pair+earlier("AMQ8004")), "", "mark-missing"},
+		{"log replay at startup", base.with(errorLog, pair+earlier("AMQ7229")), "", "mark-missing"},
+		{"the start is in the newer file", base.with(secondLog, pair).with(errorLog, earlier("AMQ8003")), "", "mark-missing"},
+		{"the start is in the older file", base.with(secondLog, earlier("AMQ8003")).with(errorLog, pair), defaultDeleted, "points-from-error-log"},
+	})
+}
+
+// All existing error logs must be readable, and the text and JSON logs must agree.
+func TestTextAndJSONErrorLogs(t *testing.T) {
+	base := defaultLog().without(qmstatus)
+	text := errorLogText(startedRecord, restartRecord, mediaRecord)
+	same, stale := jsonPair(markTime, "S0000112.LOG", "S0000104.LOG"), jsonPair("2026-05-27T12:00:00.000Z", "S0000111.LOG", "S0000103.LOG")
+	both := func(json string) script { return base.with(errorLog, text).with(jsonLog, json) }
+	const rejected, accepted = "mark-missing", "points-from-error-log"
+	runErrorLogCases(t, []extentCase{
+		{"the text is too long to be read", base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same), "", rejected},
+		{"its older file can't be read", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
+		{"the JSON can't be read", base.with(errorLog, text).failing(jsonLog, "Permission denied"), "", rejected},
+		{"the older JSON can't be read", both(same).failing(secondJSON, "Permission denied"), "", rejected},
+		{"both say the same", both(same), defaultDeleted, accepted},
+		{"the JSON is stale", both(stale), defaultDeleted, accepted},
+		{"the JSON has another extent at the same time", both(jsonPair(markTime, "S0000110.LOG", "S0000104.LOG")), "", rejected},
+		{"the JSON has newer points", both(same + jsonPair("2026-05-27T23:00:00.000Z", "S0000115.LOG", "S0000110.LOG")), "", rejected},
+		{"the JSON has a newer start", both(same + jsonRecord("2026-05-27T23:00:00.000Z", "AMQ8003I", "")), "", rejected},
+		{"the newest text is missing, and there is JSON", base.with(secondLog, text).with(jsonLog, same), "", rejected},
+	})
+	facts := base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same).read(t)
+	if !strings.Contains(facts.Inventory.Open[0].Text, "longer than 64MiB") {
+		t.Errorf("no reason: %v", facts.Inventory.Open)
+	}
+}
+
+// The error log replaces DISPLAY QMSTATUS only if that was not run, not authorized or not
+// supported. Any other failure blocks deletion.
+func TestErrorLogFallback(t *testing.T) {
+	base := defaultLog().with(errorLog, errorLogText(startedRecord, restartRecord, mediaRecord))
+	const logOnly = "MQSC QM1: DISPLAY QMSTATUS LOG"
+	banner := "Starting MQSC for queue manager QM1.\n"
+	const accepted, rejected = "points-from-error-log", "facts-unreadable"
+	failing := func(body string) script { return base.failing(qmstatus, body) }
+	runErrorLogCases(t, []extentCase{
+		{"not run", base.without(qmstatus), defaultDeleted, accepted},
+		{"not authorised", failing("AMQ8135E: Not authorized.\n"), defaultDeleted, accepted},
+		{"not authorised, after the banner", failing(banner + "     1 : DISPLAY QMSTATUS ALL\nAMQ8135E: Not authorized.\n"), defaultDeleted, accepted},
+		{"unsupported", failing(banner + "AMQ8405I: Syntax error detected at or near end of command segment below:-\n"), defaultDeleted, accepted},
+		{"not authorised by another queue manager", failing("Starting MQSC for queue manager QM2.\nAMQ8135E: Not authorized.\n"), "", rejected},
+		{"unsupported by another queue manager", failing("Starting MQSC for queue manager QM2.\nAMQ8405I: Syntax error detected at or near end of command segment below:-\n"), "", rejected},
+		{"another queue manager answers", failing(`queue manager "QM2" answered, not QM1`), "", rejected},
+		{"not in English", failing("the answer is not in English, and its words can't be trusted"), "", rejected},
+		{"truncated", failing("the answer is not whole: the count of the commands at its end is missing"), "", rejected},
+		{"killed", failing("exit code 137"), "", rejected},
+		{"program not found", failing("mqhk collector: no such command"), "", rejected},
+		{"AMQ8135E inside another error", failing("exit code 71\nsee AMQ8135E\n"), "", rejected},
+		{"ALL fails, LOG would succeed", failing("exit code 137").with(logOnly, base.body(t, qmstatus)), "", rejected},
+		{"LOG fails", base.without(qmstatus).failing(logOnly, "exit code 137"), "", rejected},
+	})
+}
+
+// The error log is unusable if qm.ini suppresses the messages that show a restart.
+func TestSuppressedLifecycleMessages(t *testing.T) {
+	base := defaultLog().without(qmstatus).with(errorLog, errorLogText(restartRecord, mediaRecord))
+	json := base.without(errorLog).with(jsonLog, jsonPair(markTime, "S0000112.LOG", "S0000104.LOG"))
+	ini := func(s script, stanza string) script { return s.edit(t, qmini, "Service:", stanza+"Service:") }
+	const service = "DiagnosticMessages:\n   Name=J\n   Service=File\n   Format=json\n"
+	const accepted, rejected = "points-from-error-log", "mark-missing"
+	runErrorLogCases(t, []extentCase{
+		{"nothing", base, defaultDeleted, accepted},
+		{"others", ini(base, "QMErrorLog:\n   ExcludeMessage=7234,9001\n"), defaultDeleted, accepted},
+		{"creations", ini(base, "QMErrorLog:\n   ExcludeMessage=8001\n"), "", rejected},
+		{"starts", ini(base, "QMErrorLog:\n   SuppressMessage=AMQ8003\n"), "", rejected},
+		{"ends", ini(base, "QMErrorLog:\n   ExcludeMessage=9001,8004\n"), "", rejected},
+		{"the JSON is unfiltered", ini(json, service), defaultDeleted, accepted},
+		{"the JSON has errors alone", ini(json, service+"   Severities=E\n"), "", rejected},
+		{"the JSON lacks starts", ini(json, service+"   ExcludeMessage=8003\n"), "", rejected},
+		{"the JSON lacks starts, and the text has them", ini(base, service+"   Severities=E\n"), defaultDeleted, accepted},
+	})
+}
+
+// Like DISPLAY QMSTATUS, the error log and dspmq are read again after the directory
+// listing.
+func TestErrorLogReadAgain(t *testing.T) {
+	base := defaultLog().without(qmstatus)
+	first := errorLogText(startedRecord, restartRecord, mediaRecord)
+	withSecondRead := func(second string) script { return base.with(errorLog, first, second) }
+	replace := func(record, old, replacement string) string { return strings.Replace(record, old, replacement, 1) }
+	later := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "115"), replace(replace(mediaRecord, "T22:", "T23:"), "104", "110"))
+	back := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "111"), replace(mediaRecord, "T22:", "T23:"))
+	start := errorLogText(replace(startedRecord, "T10:00", "T22:30"))
+	const accepted = "points-from-error-log"
+	runErrorLogCases(t, []extentCase{
+		{"as before", withSecondRead(first), defaultDeleted, accepted},
+		{"points advanced", withSecondRead(first + later), defaultDeleted, accepted + " mark-moved mark-moved"},
+		{"one went back", withSecondRead(first + back), "", accepted + " mark-went-back"},
+		{"restarted", withSecondRead(first + start), "", accepted + " mark-missing"},
+		{"restarted, with new points", withSecondRead(first + start + later), "", accepted + " mark-went-back mark-moved mark-moved"},
+		{"second read truncated", withSecondRead(first[:len(first)-150]), "", accepted + " mark-missing"},
+		{"dspmq says that it is ending", base.with(errorLog, first).with(dspmq, base.body(t, dspmq), "QMNAME(QM1) STATUS(Ending immediately)\n"), "", accepted + " not-this-host"},
+		{"dspmq fails", script{base.clock, append(base.with(errorLog, first).blocks, [2]string{"ERROR " + dspmq, "killed"})}, "", accepted + " not-this-host"},
+		{"QMSTATUS responds the second time", func() script {
+			s := defaultLog().failing(qmstatus, "AMQ8135E: Not authorized.").with(errorLog, first)
+			s.blocks = append(s.blocks, [2]string{qmstatus, defaultLog().body(t, qmstatus)})
+			return s
+		}(), "", accepted + " facts-unreadable"},
+		{"the queue manager is down the second time", func() script {
+			s := defaultLog().failing(qmstatus, "AMQ8135E: Not authorized.").with(errorLog, first)
+			s.blocks = append(s.blocks, [2]string{"ERROR " + qmstatus, "AMQ8146E: not available."})
+			return s
+		}(), "", accepted + " facts-unreadable"},
+	})
+}
+
+func TestLoggingFailuresAreReported(t *testing.T) {
+	const full, damage = "log-space-exhausted", "log-damage-reported"
+	const recent, old = "2026-05-27T23:00:00.000Z ", "2026-05-20T23:00:00.000Z "
+	running := defaultLog().without(qmstatus)
+	ended := defaultLog().with(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n").with(dspmq, "QMNAME(QM1) STATUS(Ended unexpectedly)\n")
+	circular := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) LOGTYPE(CIRCULAR)\n").edit(t, qmini, "LINEAR", "CIRCULAR")
+	trusting := conservative
+	trusting.TrustErrorLog = true
+	for id, code := range map[string]string{
+		"AMQ6708E": full, "AMQ6709": full, "AMQ7463E": full, "AMQ7465E": full, "AMQ7466E": full, "AMQ7469W": full,
+		"AMQ6762E": damage, "AMQ6767E": damage, "AMQ7017S": damage,
+	} {
+		message := id + ": failure."
+		for name, test := range map[string]struct {
+			system  script
+			log     string
+			want    bool
+			deleted string
+		}{
+			"running":              {running, errorLogText(startedRecord, restartRecord, mediaRecord, recent+message), true, defaultDeleted},
+			"no recovery points":   {running, errorLogText(recent + message), true, ""},
+			"circular":             {circular, errorLogText(recent + message), true, ""},
+			"old, running":         {circular, errorLogText(old + message), false, ""},
+			"old, still ended":     {ended, errorLogText(old + message), true, ""},
+			"old, restarted since": {ended, errorLogText(old+message, startedRecord), false, ""},
+		} {
+			facts := test.system.with(errorLog, test.log).read(t)
+			deleted := extentsWithVerdict(facts, trusting, recovery.Delete)
+			if strings.Contains(findingCodes(facts), code) != test.want || deleted != test.deleted {
+				t.Errorf("%s, %s: deletes %q, findings %v", id, name, deleted, facts.Inventory.Open)
+			}
+		}
+	}
+}
+
+// The first case has the message order of a real start (docs/evidence.md).
+func TestRecoveryPointsLoggedDuringStartup(t *testing.T) {
+	replay := errorLogText("2026-05-27T22:00:00.000Z AMQ7233I: 0 out of 0 in-flight transactions resolved for queue manager 'QM1'.")
+	started := errorLogText(strings.Replace(startedRecord, "T10:00:00", "T22:00:01", 1))
+	points := errorLogText(restartRecord, mediaRecord)
+	trusting := conservative
+	trusting.TrustErrorLog = true
+	for name, test := range map[string]struct{ log, want string }{
+		"after replay":           {points + replay + points + started, defaultDeleted},
+		"before replay":          {points + replay + started, ""},
+		"restart without replay": {replay + points + started + started, ""},
+	} {
+		facts := defaultLog().without(qmstatus).with(errorLog, test.log).read(t)
+		if got := extentsWithVerdict(facts, trusting, recovery.Delete); got != test.want {
+			t.Errorf("%s: deletes %q, want %q; findings %v", name, got, test.want, facts.Inventory.Open)
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package multi_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/multi"
+)
+
+// failingQuerier returns errors for some queries.
+type failingQuerier struct {
+	mq.Asker
+	errors map[string]error
+}
+
+func (r failingQuerier) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	if err, ok := r.errors[q.String()]; ok {
+		return mq.Answer{}, err
+	}
+	return r.Asker.Ask(ctx, q)
+}
+
+// The reason why a query failed must appear in the resulting finding.
+func TestFindingsIncludeQueryErrors(t *testing.T) {
+	parseQuery := func(header string) mq.Question {
+		language, rest, _ := strings.Cut(header, " ")
+		manager, text, _ := strings.Cut(rest, ": ")
+		return mq.Question{Language: mq.Language(language), QueueManager: manager, Text: text}
+	}
+	const statusOfLog = "MQSC QM1: DISPLAY QMSTATUS LOG"
+	all := func(err func(mq.Question) error) map[string]error {
+		return map[string]error{qmstatus: err(parseQuery(qmstatus)), statusOfLog: err(parseQuery(statusOfLog))}
+	}
+	wrapped := func(reason string) func(mq.Question) error {
+		return func(q mq.Question) error { return fmt.Errorf("%s: %w", q, errors.New(reason)) }
+	}
+	failed := func(body string) func(mq.Question) error {
+		return func(q mq.Question) error { return &mq.Failed{Question: q, Body: []byte(body)} }
+	}
+	banner := "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n"
+	base := defaultLog()
+	managed := func(mode string) script {
+		return base.edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
+	}
+	for _, c := range []struct {
+		name   string
+		log    script
+		errors map[string]error
+		code   string
+		wants  []string
+		once   string // must occur exactly once
+	}{
+		{"another language", base, all(wrapped("the response is not in English")), "facts-unreadable", []string{"DISPLAY QMSTATUS ALL: the response is not in English"}, "not in English"},
+		{"timeout", base, all(func(q mq.Question) error { return &mq.TimedOut{Question: q, After: 30 * time.Second} }), "facts-unreadable", []string{"timed out after 30s"}, "timed out"},
+		{"truncated", base, all(wrapped("the response is incomplete")), "facts-unreadable", []string{"the response is incomplete"}, "incomplete"},
+		{"another queue manager", base, all(wrapped(`queue manager "QM2" answered, not QM1`)), "facts-unreadable", []string{`"QM2" answered`}, "QM2"},
+		{"not authorised, after the banner", base, all(failed(banner + "AMQ8135E: Not authorized.\n")), "mark-missing", []string{"AMQ8135E: Not authorized.", "no response to /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"}, "AMQ8135E"},
+		{"unsupported command", base.with(qmstatus, banner+"     1 : DISPLAY QMSTATUS ALL\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), nil, "mark-missing", []string{"does not support the command: AMQ8405I: Syntax error"}, "AMQ8405I"},
+		{"no response", base.without(qmstatus), nil, "mark-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
+		{"points not reported", base.edit(t, qmstatus, "RECLOG(S0000112.LOG)", "").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), nil, "mark-missing", []string{"it shows neither RECLOG nor MEDIALOG"}, "neither"},
+		{"fallback to the error log", base.with(errorLog, recentErrorLog), all(failed(banner + "AMQ8135E: Not authorized.\n")), "points-from-error-log", []string{"AMQ8135E: Not authorized."}, "AMQ8135E"},
+		{"QMSTATUS and dspmq fail", base, map[string]error{qmstatus: wrapped("Permission denied")(parseQuery(qmstatus)), statusOfLog: wrapped("Permission denied")(parseQuery(statusOfLog)), dspmq: wrapped("no such program")(parseQuery(dspmq))}, "not-this-host", []string{"Permission denied", "dspmq -m QM1 -o status -x: no such program"}, "Permission denied"},
+		{"unknown dspmq state", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Aktiv)"), all(wrapped("the response is not in English")), "not-this-host", []string{"not in English", "STATUS(Aktiv)"}, "Aktiv"},
+		{"qm.ini unreadable", base, map[string]error{qmini: wrapped("permission denied")(parseQuery(qmini))}, "log-kind-unknown", []string{"LogManagement", "qm.ini: permission denied"}, "permission denied"},
+		{"mqs.ini unreadable, guessed qm.ini missing", base.without(qmini), map[string]error{mqsini: wrapped("permission denied")(parseQuery(mqsini))}, "log-kind-unknown", []string{"mqs.ini: permission denied", "no response to dspmqinf QM1", "no response to /var/mqm/qmgrs/QM1/qm.ini"}, "permission denied"},
+		{"the second reading", base.with(qmstatus, base.body(t, qmstatus), banner+"AMQ8146E: IBM MQ queue manager not available.\n"), nil, "facts-unreadable", []string{"AMQ8146E: IBM MQ queue manager not available."}, "AMQ8146E"},
+		{"no response with LogManagement=Archive", managed("Archive").without(qmstatus), nil, "mark-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
+	} {
+		facts, err := multi.ReadExtents(t.Context(), failingQuerier{c.log.player(t), c.errors}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := ""
+		for _, f := range facts.Inventory.Open {
+			if string(f.Code) == c.code {
+				text += f.Text + "\n"
+			}
+		}
+		for _, want := range c.wants {
+			if !strings.Contains(text, want) {
+				t.Errorf("%s: %q is not in\n%s", c.name, want, text)
+			}
+		}
+		if strings.Count(text, c.once) != 1 {
+			t.Errorf("%s: %q does not occur exactly once in\n%s", c.name, c.once, text)
+		}
+	}
+}
+
+const recentErrorLog = `05/28/2026 01:50:00 AM - Process(1.1) User(mqm) Program(amqzmuc0)
+                    Host(h) Installation(Installation1)
+                    VRMF(9.1.0.0) QMgr(QM1)
+                    Time(2026-05-27T23:50:00.000Z)
+
+AMQ7467I: The oldest log file required to start queue manager QM1 is
+S0000112.LOG.
+
+EXPLANATION:
+x
+ACTION:
+None.
+----- amqzmuc0.c : 1 ----------------------------------------------------------
+05/28/2026 01:50:00 AM - Process(1.1) User(mqm) Program(amqzmuc0)
+                    Host(h) Installation(Installation1)
+                    VRMF(9.1.0.0) QMgr(QM1)
+                    Time(2026-05-27T23:50:00.000Z)
+
+AMQ7468I: The oldest log file required to perform media recovery of queue
+manager QM1 is S0000104.LOG.
+
+EXPLANATION:
+x
+ACTION:
+None.
+----- amqzmuc0.c : 1 ----------------------------------------------------------
+`
+
+func TestNotRunningFindingText(t *testing.T) {
+	const down = "AMQ8146E: IBM MQ queue manager not available.\n"
+	base := defaultLog()
+	withDspmq := func(state string) script {
+		return base.edit(t, dspmq, "STATUS(Running)", "STATUS("+state+")").with(qmstatus, down)
+	}
+	const prefix = "QM1: the queue manager is not running on this host: "
+	for _, c := range []struct {
+		name string
+		log  script
+		want string
+	}{
+		{"ended", withDspmq("Ended normally"), "dspmq reports STATUS(Ended normally): it has ended, and deletion is blocked " +
+			"until it is restarted (AMQ8146E: IBM MQ queue manager not available.)"},
+		{"ended badly", withDspmq("Ended unexpectedly"), "dspmq reports STATUS(Ended unexpectedly): it has ended, and deletion is blocked " +
+			"until it is restarted (AMQ8146E: IBM MQ queue manager not available.)"},
+		{"elsewhere", withDspmq("Running elsewhere"), "dspmq reports STATUS(Running elsewhere) (AMQ8146E: IBM MQ queue manager not available.)"},
+		{"standby", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Running as standby)"), "dspmq reports STATUS(Running as standby)"},
+		{"unknown state", withDspmq("Beendet"), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available., and dspmq reports STATUS(Beendet)"},
+		{"no dspmq", base.without(dspmq).with(qmstatus, down), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available."},
+	} {
+		facts := c.log.read(t)
+		if len(facts.Inventory.Open) != 1 || facts.Inventory.Open[0].Text != prefix+c.want {
+			t.Errorf("%s: %+v\nwant %s", c.name, facts.Inventory.Open, prefix+c.want)
+		}
+	}
+}
+
+// A re-created queue manager reuses extent numbers. Copies from its predecessor are
+// unusable, and are reported if they have the name of a missing extent.
+func TestCopiesOfAnotherLog(t *testing.T) {
+	base := defaultLog().with(activeDir, extentLines(107, 130))
+	other := strings.Replace(defaultIncarnation, "QM1_2024", "QM1_2020", 1)
+	rows := func(incarnation string, numbers ...int) (text string) {
+		for _, n := range numbers {
+			text += manifestWith(n, 16785408, "YES", incarnation)
+		}
+		return text
+	}
+	for _, c := range []struct {
+		name, rows, findings string
+		count                string
+	}{
+		{"none", "", "", ""},
+		{"missing and existing extents", rows(other, 103, 104, 105, 106, 107, 120), "copies-of-another-log", "3 copies"},
+		{"some have usable copies", rows(other, 104, 105) + rows(defaultIncarnation, 104, 106), "copies-of-another-log", "1 copy"},
+		{"all have usable copies", rows(other, 104, 105, 106) + rows(defaultIncarnation, 104, 105, 106), "", ""},
+		{"unneeded extents", rows(other, 100, 101), "", ""},
+		{"damaged", manifestWith(104, 16785408, "NO", other), "copy-damaged", ""},
+	} {
+		facts := base.with(manifests, manifestColumns+c.rows).read(t)
+		if findingCodes(facts) != c.findings || c.count != "" && !strings.Contains(facts.Inventory.Open[0].Text, c.count+" of another log") {
+			t.Errorf("%s: %+v", c.name, facts.Inventory.Open)
+		}
+	}
+}

@@ -1,0 +1,166 @@
+package multi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+)
+
+// STATUS values of a queue manager that is running on this host. They must match exactly:
+// dspmq has other values that begin with "Running".
+const (
+	// DISPLAY QMSTATUS
+	dspmqRunning = "RUNNING"
+	runningHere  = "Running"
+)
+
+// HostState describes where a queue manager runs, as seen from the queried host.
+type HostState uint8
+
+// Host states. A host may modify the log only in HostRunning and HostEnded.
+const (
+	HostUnknown   HostState = iota // no information, or contradictory information
+	HostRunning                    // running on this host
+	HostEnded                      // ended, and dspmq knows of no other active instance
+	HostElsewhere                  // running on another host (standby, secondary, replica, elsewhere)
+)
+
+// Lower-case prefixes of the dspmq states of a queue manager that has ended (which
+// includes a failed start) or runs on another host.
+var (
+	endedPrefixes     = []string{"ended "}
+	otherHostPrefixes = []string{"running ", "replica", "recover", "disaster"}
+)
+
+// notRunningPrefixes are the lower-case prefixes of the dspmq states of a queue manager
+// that is not running on this host. Translated states are not recognized and prove
+// nothing.
+var notRunningPrefixes = []string{
+	"running ", "replica", "starting", "quiescing", "ending", "ended", "recover", "disaster", "not available", "status not available", "being deleted",
+}
+
+// checkRunning blocks deletion unless the queue manager is running on this host, because
+// two hosts that prune the same log cannot coordinate.
+//
+// A response from runmqsc in bindings mode outweighs an unrecognized dspmq state. STANDBY
+// in DISPLAY QMSTATUS only says whether standby instances are permitted.
+func (g *gatherer) checkRunning() {
+	state, queried, reason := g.readDspmq()
+	dspmqText := "dspmq reports STATUS(" + state + ")"
+	value, reported := g.status.attribute("STATUS")
+	switch {
+	case reason != "":
+	case hasAnyPrefix(state, notRunningPrefixes):
+		reason = dspmqText + endedHint(state)
+		if g.status.kind == statusDown {
+			reason += " (" + g.status.message + ")"
+		}
+	case g.status.kind == statusDown:
+		reason = "the queue manager is not available: " + g.status.message
+		if state != "" {
+			reason += ", and " + dspmqText
+		}
+	case reported && value != dspmqRunning:
+		reason = "DISPLAY QMSTATUS reports STATUS(" + value + ")"
+	case g.status.kind == statusOK && !reported && !queried:
+		g.notChecked("whether the queue manager is running on this host: DISPLAY " +
+			"QMSTATUS reported no STATUS, and dspmq did not respond")
+	case g.status.kind == statusOK && !reported && state != runningHere:
+		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(g.WhyNot(g.dspmqCommand()), dspmqText)
+	case g.status.kind == statusOK || state == runningHere:
+	case state != "":
+		reason = "DISPLAY QMSTATUS reports no state (" + g.noPointsReason() + "), and " + dspmqText + ", which is not recognized"
+	default:
+		reason = "neither DISPLAY QMSTATUS nor dspmq reports it as running" + colonSuffix(g.WhyNot(statusQuery, logStatusQuery, g.dspmqCommand()))
+	}
+	g.isRunning, g.dspmqState = reason == "", state
+	g.facts.Log.Host, g.facts.Log.NotHere = g.hostState(state), reason
+	if !g.isRunning {
+		g.AddFinding(finding.NotThisHost, "the queue manager is not running on this host: %s", reason)
+	}
+}
+
+// endedHint explains an "Ended" state, so that the operator does not look for another
+// host.
+func endedHint(state string) string {
+	if strings.HasPrefix(strings.ToLower(state), "ended") {
+		return ": it has ended, and deletion is blocked until it is restarted"
+	}
+	return ""
+}
+
+// colonSuffix returns ": " + text, or "" if text is empty.
+func colonSuffix(text string) string {
+	if text == "" {
+		return ""
+	}
+	return ": " + text
+}
+
+func (g *gatherer) dspmqCommand() string { return "dspmq -m " + g.Target.Name + " -o status -x" }
+
+// readDspmq returns the STATUS that dspmq prints and whether dspmq was run, even
+// unsuccessfully. The reason is set if the output is invalid or describes another queue
+// manager.
+func (g *gatherer) readDspmq() (state string, queried bool, reason string) {
+	q := mq.Question{Language: mq.CTL, QueueManager: g.Target.Name, Text: g.dspmqCommand()}
+	output, err := g.Asker.Ask(g.Context, q)
+	if g.RecordUnanswered(q, err); err != nil {
+		return "", !errors.As(err, new(*mq.NotAnswered)), ""
+	}
+	response, err := mqsc.ParseAnswer(output.Body)
+	switch {
+	case err != nil:
+		return "", true, "dspmq: " + err.Error()
+	case len(response.Objects) == 0:
+		return "", true, "dspmq reports no queue manager: " + mq.FirstLine(output.Body)
+	}
+	for _, o := range response.Objects {
+		if observe.Attribute(o, "QMNAME") == g.Target.Name {
+			return observe.Attribute(o, "STATUS"), true, ""
+		}
+	}
+	return "", true, "dspmq reports a different queue manager: " + observe.Attribute(response.Objects[0], "QMNAME")
+}
+
+// hostState combines dspmq and DISPLAY QMSTATUS. The state is unknown if the queue
+// manager responds although dspmq reports it as ended.
+func (g *gatherer) hostState(state string) HostState {
+	noResponse := g.status.kind == statusNone || g.status.kind == statusDown || g.status.kind == statusFailed
+	switch {
+	case g.isRunning:
+		return HostRunning
+	case hasAnyPrefix(state, otherHostPrefixes):
+		return HostElsewhere
+	case noResponse && hasAnyPrefix(state, endedPrefixes):
+		return HostEnded
+	}
+	return HostUnknown
+}
+
+// ReadHost determines where a queue manager runs, as [ReadExtents] does. The reason is
+// empty if it is running on this host.
+func ReadHost(ctx context.Context, querier mq.Asker, target mq.Target) (state HostState, reason string) {
+	g := &gatherer{Gathering: observe.NewGathering(ctx, querier, target)}
+	g.Inventory = &g.facts.Inventory
+	g.SetZone()
+	g.status = g.readStatus(statusQuery, logStatusQuery)
+	g.checkRunning()
+	return g.facts.Log.Host, g.facts.Log.NotHere
+}
+
+func hasAnyPrefix(state string, prefixes []string) bool {
+	state = strings.ToLower(state)
+	for _, prefix := range prefixes {
+		if strings.HasPrefix(state, prefix) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,256 @@
+package multi_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+const manifestColumns = "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED,INCARNATION\n"
+
+const defaultIncarnation = "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820"
+
+// manifestOf returns the manifest row of a verified copy of an extent of defaultLog.
+func manifestOf(number int) string { return manifestWith(number, 16785408, "YES", defaultIncarnation) }
+
+func manifestWith(number, bytes int, verified, incarnation string) string {
+	return fmt.Sprintf("vault,QM1,,%s,,,%d,%d,%d,6f1e,%s,%s\n", mq.ExtentName(number), number, number, bytes, verified, incarnation)
+}
+
+func TestVerifyDirectory(t *testing.T) {
+	base := defaultLog()
+	listed := base.body(t, activeDir)
+	runExtentCases(t, []extentCase{
+		{"control file in the directory", base.without(parentDir).with(activeDir, listed+fileLine("amqhlctl.lfh")), defaultDeleted, ""},
+		{"control file missing", base.edit(t, parentDir, "amqhlctl.lfh", "amqhlctl.old"), "", "directory-not-proven"},
+		{"control file is a directory", base.with(parentDir, "amqhlctl.lfh 4096 - mqm:mqm drwxrwx---\n"), "", "directory-not-proven"},
+		{"parent not listed", base.without(parentDir), defaultDeleted, "not-checked"},
+		{"listing the parent fails", base.failing(parentDir, "Permission denied"), "", "facts-unreadable"},
+		{"the paths differ", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "directory-not-proven"},
+		{"only the case differs", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/qm1/"), "", "directory-not-proven"},
+		{"equivalent paths", base.edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var//mqm/log/./QM1/active/"), defaultDeleted, ""},
+		{"path only in QMSTATUS", base.edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, ""},
+		{"path only in qm.ini", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", ""), defaultDeleted, ""},
+		{"default path", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", "").edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, ""},
+		{"default path, parent not listed", base.edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", "").edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", "").without(parentDir), defaultDeleted, "not-checked"},
+		{"LOGPATH without active", base.edit(t, qmstatus, "/QM1/active/)", "/QM1)"), defaultDeleted, ""},
+		{"CURRLOG file missing", base.edit(t, activeDir, fileLine("S0000130.LOG"), ""), "", "directory-not-proven"},
+		{"CURRLOG is a link", base.edit(t, activeDir, fileLine("S0000130.LOG"), "S0000130.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "", "foreign-files directory-not-proven directory-not-proven"},
+		{"needed extent is a link", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "", "foreign-files directory-not-proven"},
+		{"needed extent is a directory", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - mqm:mqm drwxrwxrwx\n"), "", "foreign-files directory-not-proven"},
+		{"unneeded extent is a link", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
+		{"RECLOG file missing", base.edit(t, activeDir, fileLine("S0000112.LOG"), ""), "", ""},
+		{"Db2", base.with(activeDir, listed+fileLine("SQLLPATH.TAG")), "", "directory-not-proven foreign-files"},
+		{"older Db2", base.with(activeDir, listed+fileLine("SQLOGCTL.LFH.1")), "", "directory-not-proven foreign-files"},
+		{"Domino", base.with(activeDir, listed+fileLine("S0000001.TXN")), "", "directory-not-proven foreign-files"},
+		{"dspmqinf instead of mqs.ini", base.without(mqsini).with(dspmqinf, mqsText), defaultDeleted, ""},
+		{"guessed qm.ini, paths agree", base.without(mqsini), defaultDeleted, ""},
+		{"guessed qm.ini, paths differ", base.without(mqsini).edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "log-kind-unknown"},
+		{"guessed qm.ini without LogPath", base.without(mqsini).edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, "not-checked"},
+		{"not in mqs.ini", base.edit(t, mqsini, "Name=QM1", "Name=QM2"), "", "log-kind-unknown"},
+		{"different DataPath", base.edit(t, mqsini, "   Directory=QM1\n", "   DataPath=/mnt/qm1\n"), "", "log-kind-unknown"},
+		{"needed extent has another owner", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - root:root -rw-r-----\n"), "", "foreign-files"},
+		{"unneeded extent has another owner", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - root:root -rw-r-----\n"), "S0000100-S0000101", "foreign-files"},
+		{"the group does not matter", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - mqm:staff -rw-rw----\n"), defaultDeleted, ""},
+		{"needed extent also in lower case", base.with(activeDir, listed+fileLine("s0000115.log")), defaultDeleted, "foreign-files"},
+		{"link with a lower-case extent name", base.with(activeDir, listed+"s0000115.log 16785408 - mqm:mqm lrwxrwxrwx\n"), defaultDeleted, "foreign-files"},
+		{"needed extent only in lower case", base.edit(t, activeDir, fileLine("S0000115.LOG"), fileLine("s0000115.log")), "", "foreign-files"},
+		{"without owners", base.with(activeDir, strings.ReplaceAll(listed, " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", "")), defaultDeleted, "not-checked"},
+		{"directory not listed", base.without(activeDir), "", "not-answered"},
+		{"truncated listing", base.with(activeDir, listed+"S0000133.LOG\n"), "", "facts-unreadable"},
+		{"no extents", base.with(activeDir, "R0000001.LOG 16785408\n"), "", "directory-not-proven not-checked"},
+	})
+}
+
+// Names are case-insensitive on Windows, for files and for directories named like a
+// required extent.
+func TestNamesOnWindows(t *testing.T) {
+	const logDir = `C:\ProgramData\IBM\MQ\log\QM1`
+	listed := strings.ReplaceAll(extentLines(100, 132), " mqm:mqm -rw-rw----", "")
+	s := linearLog(listed, "S0000130.LOG", "S0000112.LOG", "S0000104.LOG").edit(t, qmstatus, "/var/mqm/log/QM1/active/", logDir+`\active`).
+		edit(t, qmini, "/var/mqm/log/QM1/", logDir)
+	withListing := func(listing string) script {
+		return s.without(activeDir, parentDir).with("LOGDIR QM1: "+logDir+`\active`, listing).with("LOGDIR QM1: "+logDir, "active 0\namqhlctl.lfh 4096\n")
+	}
+	if facts := withListing(strings.ReplaceAll(listed, "S0000102.LOG", "s0000102.log")).read(t); deletedExtents(facts) != defaultDeleted || findingCodes(facts) != "" {
+		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Open)
+	}
+	withDirectory := strings.ReplaceAll(listed, fileLine("S0000115.LOG")[:len("S0000115.LOG 16785408 2026-05-27T20:00:00.123456789Z")], "s0000115.log 0 - - d---------")
+	if facts := withListing(withDirectory).read(t); deletedExtents(facts) != "" || findingCodes(facts) != "foreign-files directory-not-proven" {
+		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Open)
+	}
+}
+
+func TestExtentSizesAndGaps(t *testing.T) {
+	base := defaultLog()
+	sized := func(name, size string) script {
+		return base.edit(t, activeDir, name+" 16785408", name+" "+size)
+	}
+	lone := linearLog(fileLine("S0000042.LOG")+extentLines(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
+	runExtentCases(t, []extentCase{
+		{"needed extent is empty (IT24871)", sized("S0000115.LOG", "0"), "", ""},
+		{"needed extent is short", sized("S0000115.LOG", "4096"), "", ""},
+		{"unneeded extent is short", sized("S0000102.LOG", "4096"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
+		{"unneeded extent is empty", sized("S0000100.LOG", "0"), "S0000101-S0000103", "foreign-files"},
+		{"many small files far behind", base.with(activeDir, strings.ReplaceAll(extentLines(9000001, 9000500), " 16785408 ", " 1 ")+extentLines(100, 132)), defaultDeleted, "foreign-files"},
+		{"many of the right size far behind", base.with(activeDir, extentLines(9000001, 9000500)+extentLines(100, 132)), defaultDeleted, "foreign-files"},
+		{"largest allowed gap", base.with(activeDir, extentLines(100, 132)+fileLine("S9900100.LOG")), "S9900100 S0000100-S0000103", "extent-gap"},
+		{"gap too large by one", base.with(activeDir, extentLines(100, 132)+fileLine("S9900099.LOG")), defaultDeleted, "foreign-files"},
+		{"preformatted extent is short", sized("S0000132.LOG", "4096"), defaultDeleted, ""},
+		{"current extent has another size", sized("S0000130.LOG", "67117056"), "", "directory-not-proven"},
+		{"only the current extent", linearLog(fileLine("S0000130.LOG"), "S0000130.LOG", "S0000130.LOG", "S0000130.LOG"), "", ""},
+		{"current extent is empty", linearLog("S0000130.LOG 0\n", "S0000130.LOG", "S0000130.LOG", "S0000130.LOG"), "", "directory-not-proven not-checked"},
+		{"gap in unneeded extents", base.edit(t, activeDir, fileLine("S0000102.LOG"), ""), "S0000100-S0000101 S0000103", "extent-gap"},
+		{"single extent far behind", lone, "S0000042 S0000100-S0000103", "extent-gap"},
+		{"a gap ahead", base.edit(t, activeDir, fileLine("S0000131.LOG"), ""), "", "chain-order-unknown"},
+		{"single extent millions behind", base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")), defaultDeleted, "foreign-files"},
+		{"single extent nearly half way around", base.with(activeDir, extentLines(100, 132)+fileLine("S5500100.LOG")), "", "extent-gap chain-order-unknown"},
+		{"single extent just ahead of half way", base.with(activeDir, extentLines(100, 132)+fileLine("S4900100.LOG")), "", "chain-order-unknown"},
+		{"extent listed twice", base.with(activeDir, extentLines(100, 132)+fileLine("S0000101.LOG")), "", "facts-unreadable"},
+	})
+	if n := len(base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")).read(t).Inventory.Segments); n != 33 {
+		t.Errorf("%d segments", n)
+	}
+}
+
+// A missing required extent is archived if it has a copy and lost otherwise. A huge gap
+// produces only a few segments.
+func TestMissingNeededExtents(t *testing.T) {
+	fast := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
+	base := defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000095.LOG)").with(activeDir, extentLines(110, 130))
+	stored := func(numbers ...int) script {
+		body := manifestColumns
+		for _, n := range numbers {
+			body += manifestOf(n)
+		}
+		return base.with(manifests, body)
+	}
+	span := func(from, to int) (list []int) {
+		for n := from; n <= to; n++ {
+			list = append(list, n)
+		}
+		return list
+	}
+	for _, c := range []struct {
+		name                    string
+		log                     script
+		deleted, archived, lost string
+	}{
+		{"all are in the store", stored(span(90, 109)...), "S0000110-S0000111", "S0000095-S0000109", ""},
+		{"an extent on disk is stored too", stored(span(90, 110)...), "S0000110-S0000111", "S0000095-S0000109", ""},
+		{"one is lost", stored(append(span(95, 100), span(102, 109)...)...), "", "S0000095-S0000100 S0000102-S0000109", "S0000101"},
+		{"all are lost", base, "", "", "S0000095-S0000096"},
+		{"the ends are lost", stored(97, 98), "", "S0000097-S0000098", "S0000095-S0000096 S0000099-S0000100"},
+		{"a copy is damaged", base.with(manifests, strings.Replace(stored(span(95, 109)...).body(t, manifests), "S0000099.LOG,,,99,99,16785408,6f1e,YES", "S0000099.LOG,,,99,99,16785408,6f1e,NO", 1)), "", "S0000095-S0000098 S0000100-S0000109", "S0000099"},
+		{"millions are lost", linearLog(extentLines(3900000, 3900010), "S3900010.LOG", "S3900005.LOG", "S0000000.LOG").with(activeDir, fileLine("S0000000.LOG")+extentLines(3900000, 3900010)), "", "", "S0000001-S0000002"},
+	} {
+		facts := c.log.read(t)
+		deleted := extentsWithVerdict(facts, fast, recovery.Delete, recovery.ArchiveDelete)
+		archived, lost := extentsWithVerdict(facts, fast, recovery.Archived), extentsWithVerdict(facts, fast, recovery.Lost)
+		lost = strings.Replace(lost, "S0000095-S0000109", "S0000095-S0000096", 1)
+		if deleted != c.deleted || archived != c.archived {
+			t.Errorf("%s: deleted %q, archived %q, lost %q; findings %v", c.name, deleted, archived, lost, facts.Inventory.Open)
+		}
+		if (lost == "") != (c.lost == "") || len(facts.Inventory.Segments) > 60 {
+			t.Errorf("%s: lost %q, %d segments", c.name, lost, len(facts.Inventory.Segments))
+		}
+	}
+}
+
+// A copy counts only if it is verified and matches both the log and the file.
+func TestUsableCopies(t *testing.T) {
+	fast := recovery.Promise{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
+	base := defaultLog().edit(t, activeDir, fileLine("S0000105.LOG"), "S0000105.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n")
+	withManifest := func(row string) script { return base.with(manifests, manifestColumns+row) }
+	withoutLogStart := "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1"
+	for _, c := range []struct {
+		name, row, deleted, findings string
+	}{
+		{"this log", manifestOf(105), "S0000100-S0000103 S0000105", ""},
+		{"no log start recorded", manifestWith(105, 16785408, "YES", withoutLogStart), "S0000100-S0000103 S0000105", ""},
+		{"re-created queue manager", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "QM1_2024", "QM1_2020", 1)), defaultDeleted, ""},
+		{"before a cold start", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "begun=2024", "begun=2020", 1)), "", "mark-went-back"},
+		{"no incarnation", manifestWith(105, 16785408, "YES", ""), "S0000100-S0000103 S0000105", "not-checked"},
+		{"not verified", manifestWith(105, 16785408, "NO", defaultIncarnation), defaultDeleted, "copy-damaged"},
+		{"of another size", manifestWith(105, 4096, "YES", defaultIncarnation), defaultDeleted, ""},
+		{"the time agrees", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.00.000000,2026-05-27-20.00.00.000000,105", 1), "S0000100-S0000103 S0000105", ""},
+		{"the time differs", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.01.000000,2026-05-27-20.00.01.000000,105", 1), defaultDeleted, ""},
+		{"ahead of the current extent", manifestOf(131), "", "mark-went-back"},
+		{"of the current extent", manifestOf(130), "", "mark-went-back"},
+		{"from before the numbers wrapped", manifestOf(4000000), defaultDeleted, ""},
+		{"of an R extent", strings.Replace(manifestOf(105), "S0000105", "R0000105", 1), "", "facts-unreadable"},
+		{"of another queue manager", strings.Replace(manifestOf(105), "vault,QM1", "vault,QM2", 1), defaultDeleted, ""},
+	} {
+		facts := withManifest(c.row).read(t)
+		if got := extentsWithVerdict(facts, fast, recovery.Delete); got != c.deleted || findingCodes(facts) != c.findings {
+			t.Errorf("%s: deleted %q, findings %v", c.name, got, facts.Inventory.Open)
+		}
+	}
+}
+
+func TestSameLog(t *testing.T) {
+	for _, c := range []struct {
+		a, b        string
+		same, known bool
+	}{
+		{defaultIncarnation, defaultIncarnation, true, true},
+		{defaultIncarnation, "", true, false},
+		{"log=/var/mqm/log/QM1", defaultIncarnation, true, false},
+		{"log=/a", "log=/b", false, true},
+		{"qmid=A; log=/a", "qmid=A; log=/a; begun=x", true, true},
+		{"qmid=A", "qmid=B; begun=x", false, true},
+		{"qmid=A", "begun=x", true, false},
+	} {
+		if same, known := multi.SameLog(c.a, c.b); same != c.same || known != c.known {
+			t.Errorf("%q and %q: %v, %v", c.a, c.b, same, known)
+		}
+	}
+}
+
+func TestHoldsAndHistory(t *testing.T) {
+	base := defaultLog()
+	history := func(rows string) script { return base.with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows) }
+	held := func(segment string) script {
+		return base.with(holds, "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,"+segment+",case 4711\n")
+	}
+	runExtentCases(t, []extentCase{
+		{"whole log held", held(""), "", ""},
+		{"one extent held", held("S0000102.LOG"), "S0000100-S0000101", ""},
+		{"missing extent held", held("S0000090.LOG"), "", "on-hold"},
+		{"the points moved forward", history("2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n2026-05-27T02:00:00Z,media,,S0000104.LOG,\n"), defaultDeleted, ""},
+		{"the restart point went back", history("2026-05-27T02:00:00Z,restart,,S0000113.LOG,\n"), "", "mark-went-back"},
+		{"the media point went back", history("2026-05-27T02:00:00Z,media,,S0000105.LOG,\n"), "", "mark-went-back"},
+		{"history predates the log", history("2023-05-27T02:00:00Z,media,,S0000105.LOG,\n"), defaultDeleted, ""},
+		{"before the numbers wrapped", history("2026-05-27T02:00:00Z,media,,S9999999.LOG,\n"), defaultDeleted, ""},
+	})
+	aged := conservative
+	aged.MinAge = 24 * 3600 * 1e9
+	facts := history("2026-05-26T00:00:00Z,unneeded,,S0000100.LOG,\n2026-05-28T00:00:00Z,unneeded,,S0000100.LOG,\n2026-05-27T23:00:00Z,unneeded,,S0000101.LOG,\n").
+		edit(t, activeDir, "S0000100.LOG 16785408 2026-05-27", "S0000100.LOG 16785408 2026-05-20").read(t)
+	if got := extentsWithVerdict(facts, aged, recovery.Delete); got != "S0000100" {
+		t.Errorf("deleted %s, want only the extent that has reached the minimum age", got)
+	}
+	facts = history("2026-05-26T00:00:00Z,unneeded,,S0000100.LOG,\n").read(t)
+	if got := extentsWithVerdict(facts, aged, recovery.Delete); got != "" {
+		t.Errorf("deleted %s, which was written after it was last seen unneeded", got)
+	}
+}
+
+func TestReadPathSpace(t *testing.T) {
+	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
+	space, err := multi.ReadPathSpace(t.Context(), defaultLog().with("SPACE QM1: /log", "size 100\nfree 7\n").player(t), target, "/log")
+	if err != nil || space.Size != 100 || space.Free != 7 {
+		t.Errorf("%+v, %v", space, err)
+	}
+	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().player(t), target, "/log"); !errors.As(err, new(*mq.NotAnswered)) {
+		t.Errorf("%v", err)
+	}
+	if _, err := multi.ReadPathSpace(t.Context(), defaultLog().with("SPACE QM1: /log", "full\n").player(t), target, "/log"); err == nil {
+		t.Error("no error")
+	}
+}

@@ -1,0 +1,220 @@
+package multi
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// readLogType determines the log type and the log management mode. They are never
+// guessed: if the sources disagree or are silent, deletion is blocked.
+func (g *gatherer) readLogType() {
+	log := &g.facts.Log
+	kind, reason := g.resolveLogType()
+	if reason != "" {
+		g.AddFinding(finding.LogKindUnknown, "%s", reason)
+	}
+	log.Type = kind
+	if kind == Circular {
+		return
+	}
+	management, reason := g.resolveLogManagement()
+	if reason != "" {
+		g.AddFinding(finding.LogKindUnknown, "%s", reason)
+	}
+	log.Management = management
+	g.setRemover()
+	g.readArchiveLog()
+	g.readUsage()
+}
+
+// resolveLogType compares LOGTYPE, which older MQ versions do not report, with LogType in
+// qm.ini. If the type is unknown, it returns the reason.
+func (g *gatherer) resolveLogType() (LogType, string) {
+	value, reported := g.status.attribute("LOGTYPE")
+	kind := LogType(strings.ToUpper(value))
+	if reported && kind != Circular && kind != Linear && kind != Replicated {
+		return "", fmt.Sprintf("DISPLAY QMSTATUS reports an unknown LOGTYPE(%s)", value)
+	}
+	ini := g.settings.Type
+	switch {
+	case ini.State == mqini.Unclear:
+		return "", fmt.Sprintf("LogType in qm.ini is invalid or ambiguous (line %d)", ini.Line)
+	case !reported && !ini.Known():
+		return "", "neither DISPLAY QMSTATUS (LOGTYPE) nor qm.ini (LogType) reports the log type" + g.settingsProblem()
+	case reported && ini.Known() && string(ini.Value) != string(kind):
+		return "", fmt.Sprintf("DISPLAY QMSTATUS reports LOGTYPE(%s), but qm.ini has LogType=%s", value, ini.Value)
+	case !reported:
+		kind = LogType(ini.Value)
+	}
+	if kind == Circular && g.status.hasAny("CURRLOG", "RECLOG", "MEDIALOG") {
+		return "", "the log type is circular, but DISPLAY QMSTATUS reports extents, which only a linear log has"
+	}
+	return kind, ""
+}
+
+// settingsProblem returns, in parentheses, why qm.ini could not be used, or "" if it
+// could.
+func (g *gatherer) settingsProblem() string {
+	switch {
+	case g.settings.problem != "":
+		return " (" + g.settings.problem + ")"
+	case !g.settings.isRead:
+		return " (" + g.WhyNot(mqsIniFile, "dspmqinf "+g.Target.Name, g.settings.path) + ")"
+	}
+	return ""
+}
+
+// resolveLogManagement returns LogManagement, which only qm.ini has, or the reason it is
+// unknown. A Log stanza without it means Manual, as in all versions before 9.0.2. ARCHLOG
+// has a value only with LogManagement=Archive.
+func (g *gatherer) resolveLogManagement() (LogManagement, string) {
+	s := g.settings
+	switch {
+	case s.problem != "" || !s.isRead:
+		return "", "cannot determine LogManagement" + g.settingsProblem()
+	case s.Management.State == mqini.Unclear:
+		return "", fmt.Sprintf("LogManagement in qm.ini is invalid or ambiguous (line %d)", s.Management.Line)
+	}
+	management := Manual
+	if s.Management.Known() {
+		management = LogManagement(s.Management.Value)
+	}
+	if waiting, _ := g.status.attribute("ARCHLOG"); waiting != "" && management != Archiving {
+		return "", fmt.Sprintf("qm.ini implies LogManagement=%s, but DISPLAY QMSTATUS reports an extent waiting to be archived: ARCHLOG(%s)", management, waiting)
+	}
+	return management, ""
+}
+
+// checkManual checks LogManagement=Manual against reuse extents (R files), which only a
+// queue manager that manages its own log creates (IBM: "What logs look like").
+//
+// If REUSESZ is not zero, qm.ini was edited without a restart or is truncated, and both
+// mqhk and the queue manager would remove extents. R files alone may be left over, so
+// they are only reported as not checked.
+func (g *gatherer) checkManual() {
+	log := &g.facts.Log
+	if log.Type != Linear || log.Management != Manual {
+		return
+	}
+	reuseSize, _ := g.status.attribute("REUSESZ")
+	size, err := strconv.Atoi(reuseSize)
+	files := ""
+	if len(g.facts.Reuse) > 0 {
+		files = fmt.Sprintf(", %s in %s (%s)", humanize.Count(len(g.facts.Reuse), "R file"), log.Directory, joinNames(g.facts.Reuse))
+	}
+	if reuseSize == "" || err == nil && size == 0 {
+		if files != "" {
+			g.unchecked = append(g.unchecked, "whether the queue manager removes extents itself: qm.ini implies LogManagement=Manual, but reuse extents exist"+files)
+		}
+		return
+	}
+	g.AddFinding(finding.LogKindUnknown, "qm.ini implies LogManagement=Manual, but the queue manager holds extents for "+
+		"reuse, as it does when it manages the log itself: DISPLAY QMSTATUS reports "+
+		"REUSESZ(%s)%s. If qm.ini was edited, restart the queue manager; if the "+
+		"extents are left over, remove them with RESET QMGR TYPE(REDUCELOG)", reuseSize, files)
+	log.Management = ""
+	g.setRemover()
+}
+
+// setRemover records which party removes extents. A log of unknown type is left to the
+// queue manager.
+func (g *gatherer) setRemover() {
+	log := g.facts.Log
+	switch {
+	case log.Type == Linear && log.Management == Manual:
+		g.Inventory.Remover = recovery.ByHousekeeper
+	case log.Type == Linear && log.Management == Archiving:
+		g.Inventory.Remover = recovery.OnceReported
+	default:
+		g.Inventory.Remover = recovery.ByManager
+	}
+}
+
+// readArchiveLog reads ARCHLOG, the oldest extent waiting to be archived. It is blank if
+// there is none.
+func (g *gatherer) readArchiveLog() {
+	if g.Inventory.Remover != recovery.OnceReported || g.status.kind != statusOK {
+		return
+	}
+	value, reported := g.status.attribute("ARCHLOG")
+	kind, _, err := mq.ParseExtent(value)
+	switch {
+	case !reported:
+		g.AddFinding(finding.FactsUnreadable, "LogManagement=Archive, but %s does not report ARCHLOG: cannot "+
+			"determine which extents are waiting to be archived", g.status.query)
+	case value == "":
+	case err != nil || kind != mq.LogExtent:
+		g.AddFinding(finding.FactsUnreadable, "ARCHLOG(%s) in DISPLAY QMSTATUS is not a log extent name", value)
+	default:
+		g.facts.Log.Waiting = value
+	}
+}
+
+// readUsage reads the log's size and usage. All attributes are optional.
+func (g *gatherer) readUsage() {
+	log := &g.facts.Log
+	log.Primary, log.Secondary = int(g.settings.PrimaryFiles.Value), int(g.settings.SecondaryFiles.Value)
+	for name, field := range map[string]*int{"LOGPRIM": &log.Primary, "LOGSEC": &log.Secondary, "LOGINUSE": &log.InUse, "LOGUTIL": &log.Utilised} {
+		value, _ := g.status.attribute(name)
+		if number, err := strconv.Atoi(value); err == nil && number >= 0 {
+			*field = number
+		}
+	}
+}
+
+// checkCircular reads the usage of a circular log and reports missing primary
+// files. Nothing is deleted from such a log, so missing data is not critical.
+func (g *gatherer) checkCircular() {
+	g.readUsage()
+	path, _ := g.logDirectory()
+	g.facts.Log.Directory = mqini.ActiveFolder(path)
+	g.checkPrimaryFiles()
+	g.readFileSystem()
+	if len(g.unchecked) > 0 { // a missing clock alone does not matter here
+		g.reportUnchecked()
+	}
+}
+
+// maxLogFiles is the limit on LogPrimaryFiles plus LogSecondaryFiles.
+const maxLogFiles = 511
+
+func (g *gatherer) checkPrimaryFiles() {
+	log := g.facts.Log
+	body, ok := g.Try(mq.LogDir, log.Directory)
+	files, err := observe.ParseListing(body)
+	if !ok || err != nil || log.Primary == 0 {
+		g.notChecked("whether all primary log files exist (LOGDIR %s, LOGPRIM or LogPrimaryFiles)", log.Directory)
+		return
+	}
+	present, highest := make(map[int]bool), 1 // a log has at least two primary files
+	for _, f := range files {
+		if kind, number, named := log.parseExtentName(f.Name); named && kind == mq.LogExtent {
+			present[number], highest = f.Bytes > 0, max(highest, number)
+		}
+	}
+	expected := min(log.Primary, maxLogFiles)
+	if value, _ := g.status.attribute("LOGPRIM"); value != strconv.Itoa(log.Primary) {
+		// The value is from qm.ini and may not be in effect yet.
+		expected = min(expected, highest+1)
+	}
+	var missing []Extent
+	for number := range expected {
+		if !present[number] {
+			missing = append(missing, Extent{Name: mq.ExtentName(number)})
+		}
+	}
+	if len(missing) == expected && len(present) >= expected {
+		// Numbering from 0 is unconfirmed for a log that migmqlog made circular.
+		g.notChecked("whether all primary log files exist: their numbers do not start at %s", mq.ExtentName(0))
+	} else if len(missing) > 0 {
+		g.AddFinding(finding.LogFileMissing, "the circular log has %d primary files; missing or empty in %s: %s", log.Primary, log.Directory, joinNames(missing))
+	}
+}

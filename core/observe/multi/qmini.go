@@ -1,0 +1,140 @@
+package multi
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/format/mqini"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Default locations. The data directory comes from mqs.ini or dspmqinf. A path built from
+// the queue manager's name is a last resort and is treated as a guess.
+const (
+	mqsIniFile = "/var/mqm/mqs.ini"
+	dataRoot   = "/var/mqm/qmgrs/"
+	logRoot    = "/var/mqm/log/"
+)
+
+// logSettings holds the log-related settings of qm.ini.
+type logSettings struct {
+	mqini.LogSettings
+	dataDir string // queue manager data directory; empty if unknown
+	path    string // of qm.ini; empty if unknown
+	isRead  bool   // qm.ini was read and has a Log stanza
+	problem string // why qm.ini cannot be used, if it is invalid
+
+	suppressed, suppressedJSON []string // lifecycle messages excluded from the text and JSON error logs
+}
+
+// readSettings locates and reads qm.ini.
+func (g *gatherer) readSettings() {
+	s := &g.settings
+	guessed := false
+	if s.dataDir, s.problem = g.findDataDir(); s.dataDir == "" {
+		if s.problem != "" {
+			return
+		}
+		s.dataDir, guessed = dataRoot+mqini.MangledName(g.Target.Name), true
+	}
+	path := mq.JoinPath(s.dataDir, "qm.ini")
+	s.path = path
+	body, ok := g.Try(mq.File, path)
+	if !ok {
+		return
+	}
+	file := mqini.Parse(body)
+	s.LogSettings = mqini.Log(file)
+	stanza, found := file.Get("Log")
+	if !found {
+		s.problem = path + " has no Log stanza"
+		return
+	}
+	s.isRead = true
+	if line, invalid := findInvalidLine(stanza, s.Problems); invalid {
+		s.problem = path + ": " + line
+	}
+	if guessed {
+		g.verifyGuessedIni(path)
+	}
+	services := mqini.MessageServices(file)
+	g.facts.Log.Suppressed = suppressedMessages(services[:1], logMessages)
+	s.suppressed = suppressedMessages(services[:1], lifecycleMessages)
+	s.suppressedJSON = suppressedMessages(slices.DeleteFunc(services[1:], func(m mqini.MessageService) bool { return !m.JSON }), lifecycleMessages)
+}
+
+// findDataDir returns the data directory from mqs.ini or dspmqinf. Both results are empty
+// if neither responded. The reason is set if a response lacks the directory.
+func (g *gatherer) findDataDir() (dir, reason string) {
+	source := mqsIniFile
+	body, ok := g.Try(mq.File, source)
+	if !ok {
+		source = "dspmqinf " + g.Target.Name
+		if body, ok = g.Try(mq.CTL, source); !ok {
+			return "", ""
+		}
+	}
+	manager, err := mqini.FindManager(mqini.Parse(body), g.Target.Name)
+	if err != nil {
+		return "", source + ": " + err.Error()
+	}
+	dir, ok = manager.DataDir()
+	if !ok {
+		return "", source + " does not contain the queue manager's data directory"
+	}
+	return dir, ""
+}
+
+// verifyGuessedIni accepts a qm.ini found at the default path if its LogPath matches the
+// queue manager's LOGPATH. If either is unknown, the file is accepted and reported as not
+// checked.
+func (g *gatherer) verifyGuessedIni(path string) {
+	fromStatus := g.status.logPath()
+	fromIni := g.settings.Path.Value
+	switch {
+	case fromStatus == "" || fromIni == "":
+		g.notChecked("whether %s belongs to this queue manager: it is the default path, "+
+			"and no source confirms it (%s, LOGPATH of DISPLAY QMSTATUS)", path, mqsIniFile)
+	case !mq.SameLogPath(fromStatus, fromIni):
+		g.settings.LogSettings, g.settings.isRead = mqini.LogSettings{}, false
+		g.settings.problem = path + " belongs to another queue manager: LogPath=" + fromIni + ", but LOGPATH(" + fromStatus + ")"
+	}
+}
+
+// findInvalidLine returns the first problem on a line that is not an attribute of the
+// stanza. Such a file may be truncated, and the missing attributes would silently get
+// their defaults.
+func findInvalidLine(stanza mqini.Stanza, problems []mqini.Problem) (string, bool) {
+	for _, p := range problems {
+		isAttribute := slices.ContainsFunc(stanza.Attributes, func(a mqini.Attribute) bool { return a.Line == p.Line })
+		if p.Line != stanza.Line && !isAttribute {
+			return p.String(), true
+		}
+	}
+	return "", false
+}
+
+// logMessages report recovery points or a full log.
+var logMessages = []string{"AMQ7463E", "AMQ7465E", "AMQ7466E", "AMQ7467I", "AMQ7468I", "AMQ7469E", "AMQ6709E"}
+
+// lifecycleMessages report that a queue manager was created, started or ended. If one is
+// suppressed, a logged recovery point may predate the last start.
+var lifecycleMessages = []string{"AMQ8001I", "AMQ8003I", "AMQ8004I"}
+
+// suppressedMessages returns the IDs in list that at least one service excludes.
+func suppressedMessages(services []mqini.MessageService, list []string) []string {
+	var ids []string
+	for _, id := range list {
+		excludes := func(m mqini.MessageService) bool { _, hides := m.Hides(id); return hides }
+		if slices.ContainsFunc(services, excludes) {
+			ids = append(ids, strings.TrimRight(id, "IWEST"))
+		}
+	}
+	return ids
+}
+
+// logPath returns LOGPATH, or "" if it was not reported.
+func (s status) logPath() string {
+	value, _ := s.attribute("LOGPATH")
+	return value
+}

@@ -1,0 +1,281 @@
+package multi_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// A blank, missing, truncated or foreign recovery point must block deletion.
+func TestPointsFromStatus(t *testing.T) {
+	base := defaultLog()
+	editStatus := func(old, replacement string) script { return base.edit(t, qmstatus, old, replacement) }
+	runExtentCases(t, []extentCase{
+		{"complete", base, defaultDeleted, ""},
+		{"DISPLAY QMSTATUS LOG", base.without(qmstatus).with("MQSC QM1: DISPLAY QMSTATUS LOG", base.body(t, qmstatus)), defaultDeleted, ""},
+		{"RECLOG blank", editStatus("RECLOG(S0000112.LOG)", "RECLOG( )"), "", "mark-missing"},
+		{"MEDIALOG blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )"), "", "mark-missing"},
+		{"both blank", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "mark-missing mark-missing"},
+		{"CURRLOG blank", editStatus("CURRLOG(S0000130.LOG)", "CURRLOG( )"), "", "attached-unknown"},
+		{"CURRLOG missing", editStatus("CURRLOG(S0000130.LOG)", ""), "", "attached-unknown"},
+		{"RECLOG missing", editStatus("RECLOG(S0000112.LOG)", ""), "", "mark-missing"},
+		{"an R extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(R0000112.LOG)"), "", "mark-unreadable"},
+		{"invalid extent name", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S112.LOG)"), "", "mark-unreadable"},
+		{"a receiver", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG(AMQA000104)"), "", "mark-unreadable"},
+		{"future extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S0000131.LOG)"), "", "mark-unreadable"},
+		{"half way around", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S5000131.LOG)"), "", "mark-unreadable"},
+		{"truncated", base.with(qmstatus, base.body(t, qmstatus)[:strings.Index(base.body(t, qmstatus), "0112.LOG")]), "", "facts-unreadable"},
+		{"first reading truncated between attributes", base.with(qmstatus, strings.Split(base.body(t, qmstatus), "   MEDIALOG")[0], base.body(t, qmstatus)), "", "mark-missing mark-went-back mark-went-back facts-unreadable facts-unreadable"},
+		{"duplicate attribute", editStatus("STANDBY(NOPERMIT)", "RECLOG(S0000129.LOG)"), "", "facts-unreadable"},
+		{"two queue managers", base.with(qmstatus, base.body(t, qmstatus)+"AMQ8705I: Display Queue Manager Status Details.\n"+strings.ReplaceAll(base.body(t, qmstatus)[48:], "QM1", "QM2")), "", "facts-unreadable"},
+		{"another queue manager", editStatus("QMNAME(QM1)", "QMNAME(QM2)"), "", "facts-unreadable"},
+		{"name differs in case", editStatus("QMNAME(QM1)", "QMNAME(qm1)"), "", "facts-unreadable"},
+		{"only an error message", base.with(qmstatus, "AMQ8135E: Not authorized.\n"), "", "facts-unreadable"},
+		{"not available", base.with(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n"), "", "not-this-host"},
+		{"not available, as an error", base.failing(qmstatus, "AMQ8146E: IBM MQ queue manager not available.\n"), "", "not-this-host"},
+		{"unsupported command", base.with(qmstatus, "AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), "", "mark-missing"},
+		{"no response", base.without(qmstatus), "", "mark-missing"},
+	})
+}
+
+// Between the two readings, points may move forward but not back, and the queue manager
+// must not restart.
+func TestSecondReading(t *testing.T) {
+	base := defaultLog()
+	wrapped := linearLog(extentLines(9999995, 3), "S0000003.LOG", "S9999999.LOG", "S9999998.LOG")
+	runExtentCases(t, []extentCase{
+		{"CURRLOG advanced", base.editSecondStatus(t, "CURRLOG(S0000130.LOG)", "CURRLOG(S0000133.LOG)"), defaultDeleted, ""},
+		{"the points advanced", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000110.LOG)"), defaultDeleted, "mark-moved"},
+		{"advanced across the wrap", wrapped.editSecondStatus(t, "RECLOG(S9999999.LOG)", "RECLOG(S0000001.LOG)"), "S9999995-S9999997", "mark-moved"},
+		{"RECLOG went back", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG(S0000111.LOG)"), "", "mark-went-back"},
+		{"MEDIALOG went back", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000103.LOG)"), "", "mark-went-back"},
+		{"back across the wrap", wrapped.editSecondStatus(t, "CURRLOG(S0000003.LOG)", "CURRLOG(S9999999.LOG)"), "", "mark-went-back"},
+		{"CURRLOG went back", base.editSecondStatus(t, "CURRLOG(S0000130.LOG)", "CURRLOG(S0000129.LOG)"), "", "mark-went-back"},
+		{"a point is blank", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "mark-went-back"},
+		{"a point is not shown", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", ""), "", "facts-unreadable"},
+		{"restarted", base.editSecondStatus(t, "STARTTI(08.00.00)", "STARTTI(08.00.01)"), "", "mark-went-back"},
+		{"another log", base.editSecondStatus(t, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-28)"), "", "mark-went-back"},
+		{"ending", base.editSecondStatus(t, "STATUS(RUNNING)", "STATUS(QUIESCING)"), "", "not-this-host"},
+		{"another queue manager", base.editSecondStatus(t, "QMNAME(QM1)", "QMNAME(QM2)"), "", "facts-unreadable"},
+		{"truncated", base.with(qmstatus, base.body(t, qmstatus), "QMNAME(QM1) CURRLOG(S0"), "", "facts-unreadable"},
+		{"not available", base.with(qmstatus, base.body(t, qmstatus), "AMQ8146E: not available.\n"), "", "facts-unreadable"},
+	})
+}
+
+// The log type and management mode are unknown if the sources disagree or are silent.
+func TestLogTypeAndManagement(t *testing.T) {
+	base := defaultLog()
+	ini := func(old, replacement string) script { return base.edit(t, qmini, old, replacement) }
+	managed := func(mode string) script {
+		return ini("   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
+	}
+	runExtentCases(t, []extentCase{
+		{"only in qm.ini", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", ""), defaultDeleted, ""},
+		{"only in QMSTATUS", ini("   LogType=LINEAR\n", ""), defaultDeleted, ""},
+		{"they differ", ini("LogType=LINEAR", "LogType=REPLICATED"), "", "log-kind-unknown"},
+		{"one says circular", ini("LogType=LINEAR", "LogType=CIRCULAR"), "", "log-kind-unknown"},
+		{"circular, and extents are named", ini("LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)"), "", "log-kind-unknown"},
+		{"unknown type", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(SPIRAL)"), "", "log-kind-unknown"},
+		{"unknown type in qm.ini", ini("LogType=LINEAR", "LogType=SPIRAL"), "", "log-kind-unknown"},
+		{"two types in qm.ini", ini("LogType=LINEAR", "LogType=LINEAR\n   LogType=CIRCULAR"), "", "log-kind-unknown"},
+		{"explicit Manual", managed("manual"), defaultDeleted, ""},
+		{"Automatic", managed("Automatic"), "", ""},
+		{"Archive", managed("Archive"), "", ""},
+		{"unknown management mode", managed("Sometimes"), "", "log-kind-unknown"},
+		{"Manual, and an extent is waiting to be archived", base.edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000101.LOG)"), "", "log-kind-unknown"},
+		{"Manual, and there are R files", base.with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
+		{"explicit Manual, and there are R files", managed("Manual").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
+		{"Manual, and extents are held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16)"), "", "log-kind-unknown"},
+		{"Manual, and none is held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(0)"), defaultDeleted, ""},
+		{"Manual, and REUSESZ is blank", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ( )"), defaultDeleted, ""},
+		{"Automatic, and there are R files", managed("Automatic").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
+		{"Archive, and there are R files", managed("Archive").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
+		{"no qm.ini", base.without(qmini), "", "log-kind-unknown"},
+		{"no Log stanza", ini("Log:", "Logs:"), "", "log-kind-unknown"},
+		{"truncated stanza", base.with(qmini, "Log:\n   LogType=LINEAR\n   LogManag"), "", "log-kind-unknown"},
+		{"an indented stanza and carriage returns", base.with(qmini, "   Log:\r\n      LogType = linear\r\n LogPath= /var/mqm/log/QM1\r\n"), defaultDeleted, ""},
+	})
+}
+
+// A circular log has no segments and causes no planning findings.
+func TestCircularLog(t *testing.T) {
+	base := defaultLog().edit(t, qmini, "LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)").
+		edit(t, qmstatus, "CURRLOG(S0000130.LOG)", "CURRLOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )")
+	base = base.with(activeDir, extentLines(0, 29))
+	for name, s := range map[string]script{"both say so": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "not running": base.without(qmstatus, dspmq)} {
+		facts := s.read(t)
+		if findingCodes(facts) != "log-not-pruned" || len(facts.Inventory.Segments) > 0 || facts.Inventory.Remover != recovery.ByManager {
+			t.Errorf("%s: %+v", name, facts.Inventory)
+		}
+		if decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative); len(decision.Findings) > 0 {
+			t.Errorf("%s: %v", name, decision.Findings)
+		}
+	}
+}
+
+func TestRemoverAndArchiveLog(t *testing.T) {
+	base := defaultLog()
+	managed := func(mode string) script {
+		return base.edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
+	}
+	waiting := func(text string) script { return managed("Archive").edit(t, qmstatus, "ARCHLOG( )", text) }
+	ahead := linearLog(extentLines(9999995, 3), "S0000003.LOG", "S0000001.LOG", "S9999998.LOG").
+		edit(t, qmini, "   LogBufferPages", "   LogManagement=Archive\n   LogBufferPages").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S9999999.LOG)")
+	replicated := managed("Archive").edit(t, qmini, "LogType=LINEAR", "LogType=REPLICATED").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)")
+	for _, c := range []struct {
+		name     string
+		log      script
+		remover  recovery.Remover
+		archives string
+		findings string
+	}{
+		{"Manual", base, recovery.ByHousekeeper, "", ""},
+		{"Automatic", managed("Automatic"), recovery.ByManager, "", ""},
+		{"replicated, whatever LogManagement says", replicated, recovery.ByManager, "", ""},
+		{"none waiting", waiting("ARCHLOG( )"), recovery.OnceReported, "", ""},
+		{"some waiting, needed or not", waiting("ARCHLOG(S0000102.LOG)"), recovery.OnceReported, "S0000102-S0000129", ""},
+		{"across the wrap", ahead, recovery.OnceReported, "S9999999-S0000002", ""},
+		{"only the current extent waiting", waiting("ARCHLOG(S0000130.LOG)"), recovery.OnceReported, "", ""},
+		{"not shown", waiting(""), recovery.OnceReported, "", "facts-unreadable"},
+		{"not a log extent", waiting("ARCHLOG(R0000102.LOG)"), recovery.OnceReported, "", "facts-unreadable"},
+		{"ahead", waiting("ARCHLOG(S0000131.LOG)"), recovery.OnceReported, "", "facts-unreadable"},
+		{"file missing", waiting("ARCHLOG(S0000098.LOG)"), recovery.OnceReported, "S0000100-S0000129", "extent-gap"},
+	} {
+		facts := c.log.read(t)
+		if got := extentsWithVerdict(facts, conservative, recovery.Archive); got != c.archives || deletedExtents(facts) != "" && c.remover != recovery.ByHousekeeper {
+			t.Errorf("%s: archives %q, want %q; deleted %q", c.name, got, c.archives, deletedExtents(facts))
+		}
+		if facts.Inventory.Remover != c.remover || findingCodes(facts) != c.findings {
+			t.Errorf("%s: remover %d, findings %v", c.name, facts.Inventory.Remover, facts.Inventory.Open)
+		}
+	}
+}
+
+func TestDeleteOnlyOnActiveHost(t *testing.T) {
+	base := defaultLog()
+	withDspmq := func(state string) script { return base.edit(t, dspmq, "STATUS(Running)", "STATUS("+state+")") }
+	cases := []extentCase{
+		{"no dspmq", base.without(dspmq), defaultDeleted, ""},
+		{"translated dspmq, QMSTATUS responds", withDspmq("Läuft"), defaultDeleted, ""},
+		{"translated dspmq, no QMSTATUS", withDspmq("Läuft").without(qmstatus), "", "not-this-host"},
+		{"no responses", base.without(qmstatus, dspmq), "", "not-this-host"},
+		{"QMSTATUS without a state", base.edit(t, qmstatus, "STATUS(RUNNING)", "").without(dspmq), defaultDeleted, "not-checked"},
+		{"QMSTATUS without a state, and dspmq has it", base.edit(t, qmstatus, "STATUS(RUNNING)", ""), defaultDeleted, ""},
+		{"QMSTATUS without a state, and dspmq in another language", withDspmq("Läuft").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "not-this-host"},
+		{"QMSTATUS without a state, and dspmq without one", base.with(dspmq, "QMNAME(QM1)\n").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "not-this-host"},
+		{"QMSTATUS without a state, and dspmq fails", base.failing(dspmq, "killed").edit(t, qmstatus, "STATUS(RUNNING)", ""), "", "not-this-host"},
+		{"dspmq shows another queue manager", base.with(dspmq, "QMNAME(QM2) STATUS(Running)\n"), "", "not-this-host"},
+		{"dspmq shows no queue manager", base.with(dspmq, "AMQ7048E: The queue manager name is either not valid or not known.\n"), "", "not-this-host"},
+		{"starting", base.edit(t, qmstatus, "STATUS(RUNNING)", "STATUS(STARTING)"), "", "not-this-host"},
+		{"starting, and running a moment later", base.with(qmstatus, base.edit(t, qmstatus, "STATUS(RUNNING)", "STATUS(STARTING)").body(t, qmstatus), base.body(t, qmstatus)), "", "not-this-host"},
+		{"standbys are permitted", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "STANDBY(PERMIT)"), defaultDeleted, ""},
+	}
+	for _, state := range []string{"Running as standby", "Running elsewhere", "Running as secondary", "Replica", "Starting", "Quiescing", "Ending immediately", "Ended normally", "Ended unexpectedly"} {
+		cases = append(cases, extentCase{state, withDspmq(state), "", "not-this-host"})
+	}
+	runExtentCases(t, cases)
+}
+
+// For a stopped queue manager, the recovery points come from earlier runs, so that a
+// restore can determine which extents are missing.
+func TestStoppedQueueManager(t *testing.T) {
+	s := defaultLog().with(qmstatus, "AMQ8146E: not available.\n").with(activeDir, extentLines(115, 132)).
+		with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-26T02:00:00Z,restart,,S0000109.LOG,\n2026-05-27T02:00:00Z,restart,,S0000112.LOG,\n2026-05-27T02:00:00Z,media,,S0000111.LOG,\n").
+		with(manifests, manifestColumns+manifestOf(110)+manifestOf(111)+manifestOf(113)+manifestOf(114)+manifestOf(133))
+	facts := s.read(t)
+	if findingCodes(facts) != "not-this-host" || deletedExtents(facts) != "" {
+		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Open)
+	}
+	if got := extentsWithVerdict(facts, conservative, recovery.Archived); got != "S0000111 S0000113-S0000114 S0000133" {
+		t.Errorf("archived %s", got)
+	}
+	if got := extentsWithVerdict(facts, conservative, recovery.Lost); got != "S0000112" {
+		t.Errorf("lost %s", got)
+	}
+	if n := facts.Inventory.Needs; len(n) != 2 || n[0].Source != "seen 2026-05-27T02:00:00Z" || n[0].Name != "S0000112.LOG" || n[1].Kind != recovery.Media {
+		t.Errorf("%+v", n)
+	}
+	empty := s.with(activeDir, "").read(t)
+	if got := extentsWithVerdict(empty, conservative, recovery.Archived, recovery.Lost); got != "S0000111-S0000133" {
+		t.Errorf("empty directory: archived or lost %s, segments %v", got, empty.Inventory.Segments)
+	}
+}
+
+// Points from earlier runs that are ahead of every extent show that the log was reverted.
+// They must not be used.
+func TestHistoryAheadOfExtents(t *testing.T) {
+	down := defaultLog().with(qmstatus, "AMQ8146E: not available.\n").with(activeDir, extentLines(100, 110))
+	history := func(restart, media string) script {
+		return down.with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,"+restart+",\n2026-05-27T02:00:00Z,media,,"+media+",\n")
+	}
+	for _, c := range []struct {
+		name     string
+		log      script
+		needs    int
+		findings string
+	}{
+		{"both within", history("S0000105.LOG", "S0000104.LOG"), 2, "not-this-host"},
+		{"in the newest", history("S0000110.LOG", "S0000104.LOG"), 2, "not-this-host"},
+		{"the restart point ahead", history("S0000111.LOG", "S0000104.LOG"), 0, "not-this-host mark-went-back"},
+		{"both ahead", history("S0000130.LOG", "S0000125.LOG"), 0, "not-this-host mark-went-back mark-went-back"},
+		{"before the numbers wrapped", history("S9999999.LOG", "S9999998.LOG"), 2, "not-this-host"},
+		{"across the wrap", history("S0000001.LOG", "S9999998.LOG").with(activeDir, extentLines(9999990, 9999999)), 0, "not-this-host mark-went-back"},
+		{"the points are reported", defaultLog().with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n"), 2, ""},
+	} {
+		facts := c.log.read(t)
+		if len(facts.Inventory.Needs) != c.needs || findingCodes(facts) != c.findings {
+			t.Errorf("%s: needs %+v, findings %v", c.name, facts.Inventory.Needs, facts.Inventory.Open)
+		}
+	}
+}
+
+func TestReadPins(t *testing.T) {
+	s := defaultLog().with("MQSC QM1: DISPLAY CONN(*) ALL", "CONN(A1) APPLTAG(amqsput) UOWLOG(S0000112.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(12.30.00)\nCONN(A2) UOWLOG( )\n").
+		with("MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "QUEUE(DEEP.Q) CURDEPTH(500) MEDIALOG(S0000104.LOG)\nQUEUE(Q2) CURDEPTH(0) MEDIALOG( )\nQUEUE(Q3) CURDEPTH(0) MEDIALOG(AMQA000001)\n")
+	pins := observe.ReadPins(t.Context(), s.player(t), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+	if len(pins) != 2 || pins[0].Segment != "S0000112.LOG" || pins[0].Kind != recovery.Restart || pins[1] != (observe.Pin{Kind: recovery.Media, Segment: "S0000104.LOG", What: "queue DEEP.Q (depth 500)", Depth: 500}) {
+		t.Errorf("%+v", pins)
+	}
+}
+
+func TestHostState(t *testing.T) {
+	base := defaultLog()
+	withDspmq := func(s script, state string) script { return s.with(dspmq, "QMNAME(QM1) STATUS("+state+")\n") }
+	down := base.with(qmstatus, "AMQ8146E: not available.\n")
+	starting := base.edit(t, qmstatus, "STATUS(RUNNING)", "STATUS(STARTING)")
+	tests := map[string]struct {
+		script
+		want multi.HostState
+	}{
+		"QMSTATUS and dspmq respond":     {base, multi.HostRunning},
+		"QMSTATUS alone":                 {base.without(dspmq), multi.HostRunning},
+		"dspmq alone":                    {withDspmq(base.without(qmstatus), "Running"), multi.HostRunning},
+		"ended":                          {withDspmq(down, "Ended normally"), multi.HostEnded},
+		"ended unexpectedly":             {withDspmq(down, "Ended unexpectedly"), multi.HostEnded},
+		"ended, no QMSTATUS":             {withDspmq(base.without(qmstatus), "Ended immediately"), multi.HostEnded},
+		"ended, but QMSTATUS responds":   {withDspmq(base, "Ended normally"), multi.HostUnknown},
+		"elsewhere":                      {withDspmq(down, "Running elsewhere"), multi.HostElsewhere},
+		"standby":                        {withDspmq(down, "Running as standby"), multi.HostElsewhere},
+		"standby, but QMSTATUS responds": {withDspmq(base, "Running as standby"), multi.HostElsewhere},
+		"secondary":                      {withDspmq(down, "Running as secondary"), multi.HostElsewhere},
+		"replica":                        {withDspmq(down, "Replica"), multi.HostElsewhere},
+		"starting":                       {withDspmq(down, "Starting"), multi.HostUnknown},
+		"ending":                         {withDspmq(down, "Ending immediately"), multi.HostUnknown},
+		"in German":                      {withDspmq(down, "Beendet"), multi.HostUnknown},
+		"unavailable, no dspmq":          {down.without(dspmq), multi.HostUnknown},
+		"no responses":                   {base.without(qmstatus, dspmq), multi.HostUnknown},
+		"starting by QMSTATUS":           {starting, multi.HostUnknown},
+		"starting, after the listing":    {base.with(qmstatus, base.body(t, qmstatus), starting.body(t, qmstatus)), multi.HostUnknown},
+		"unavailable after the listing":  {base.with(qmstatus, base.body(t, qmstatus), "AMQ8146E: not available.\n"), multi.HostUnknown},
+	}
+	for name, test := range tests {
+		log := test.read(t).Log
+		if log.Host != test.want || (log.NotHere == "") != (test.want == multi.HostRunning) {
+			t.Errorf("%s: %d, %q; want %d", name, log.Host, log.NotHere, test.want)
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package zos_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos"
+)
+
+// Holds expire by the group's clock. A hold with an invalid end time never expires.
+func TestHolds(t *testing.T) {
+	const head = ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n" +
+		">>> MQSC QSG1: DISPLAY GROUP\nCSQ5100I !QMA1 DISPLAY GROUP REPORT ...\n"
+	tests := []struct {
+		name, blocks, want string
+		code               finding.Code
+	}{
+		{"on the group", ">>> HOLD QSG1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,,case 4711\n", "QSG1 hold 7 case 4711 []", ""},
+		{"on a member's data set", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-06-01T00:00:00Z,mqp.qma1.arc1.a0000007,audit\n",
+			"QMA1 hold 8 audit [MQP.QMA1.ARC1.A0000007]", ""},
+		{"expired", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-05-28T00:00:00Z,,audit\n", "", ""},
+		{"invalid end time", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,soon,,audit\n", "QMA1 hold 8 audit []", finding.FactsUnreadable},
+		{"missing columns", ">>> HOLD QMA1: holds\nID,REASON\n8,audit\n", "", finding.FactsUnreadable},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			g := readGroup(t, []byte(head+test.blocks), zos.Holds)
+			var got []string
+			for _, h := range g.Holds {
+				got = append(got, h.On+" "+h.String()+" ["+h.Segment+"]")
+			}
+			if strings.Join(got, ";") != test.want {
+				t.Errorf("holds %q, want %q", got, test.want)
+			}
+			found := finding.Code("")
+			for _, f := range g.Open {
+				if strings.Contains(f.Text, "HOLD") || strings.Contains(f.Text, "hold") {
+					found = f.Code
+				}
+			}
+			if found != test.code {
+				t.Errorf("findings %v, want %q", g.Open, test.code)
+			}
+		})
+	}
+}
+
+// A hold cannot expire if the current time is unknown.
+func TestHoldWithoutClock(t *testing.T) {
+	g := readGroup(t, []byte(">>> QSG QSG1 zos\n>>> HOLD QSG1: holds\nID,UNTIL,SEGMENT,REASON\n8,2020-01-01T00:00:00Z,,audit\n"), zos.Holds)
+	if len(g.Holds) != 1 || !g.Holds[0].Until.Equal(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)) {
+		t.Errorf("holds %v", g.Holds)
+	}
+}
+
+func TestPageSetNotesWithTheSameRBA(t *testing.T) {
+	for apart, want := range map[time.Duration]int{time.Hour: 1, 24 * time.Hour: 3} {
+		g := zos.Group{Observed: time.Date(2026, time.May, 28, 2, 0, 0, 0, time.UTC)}
+		for i := range 3 {
+			g.Notes = append(g.Notes, zos.Note{On: "QMBK", Kind: zos.NotePageSets, At: g.Observed.Add(-time.Duration(i) * apart), Position: "0000000000001000"})
+		}
+		if notes, backups := g.PageSetNotes("QMBK", 2); len(notes) != 3 || backups != want {
+			t.Errorf("%s apart: %d notes for %d backups, want 3 for %d", apart, len(notes), backups, want)
+		}
+	}
+}

@@ -1,0 +1,81 @@
+package archives_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+)
+
+// archiveEntry returns the BSDS entry for range k. All arguments are zero-based indexes.
+func archiveEntry(g *zos.Group, member, copyNum, k int) *bsds.Log {
+	return &g.Members[member].BSDS.Archive[copyNum][k]
+}
+
+// When the data is contradictory, the logs that either reading needs are retained.
+func TestContradictoryData(t *testing.T) {
+	two := archives.Rules{Generations: 2}
+	for _, test := range []retentionCase{
+		{name: "name reused by another member", change: func(g *zos.Group) {
+			archiveEntry(g, 0, 1, 0).DataSet = archiveEntry(g, 1, 1, 9).DataSet
+			g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, g.Members[1].Archives.NonVSAM...)
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchiveNamedTwice)},
+		{name: "both copies listed as copy 1", change: func(g *zos.Group) {
+			p := g.Members[0].BSDS
+			p.Archive[0] = slices.Insert(slices.Clone(p.Archive[0]), 1, p.Archive[1][0])
+			p.Archive[1] = p.Archive[1][1:]
+		}, kept: "QMA1 -, QMBK 5", findings: string(finding.ArchiveNamedTwice)},
+		{name: "fewer backups noted than kept", rules: two, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetNotNoted)},
+		{name: "a backup noted twice counts once", rules: two, change: func(g *zos.Group) {
+			again := []zos.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
+			again[1].At = again[0].At.Add(time.Hour)
+			g.Notes = append(g.Notes, again...)
+		}, kept: "QMA1 5, QMBK 5"},
+		{name: "RBA written after the note", change: func(g *zos.Group) {
+			g.Notes[0].At = logStart.Add(-24 * time.Hour)
+		}, kept: "QMA1 -, QMBK 5", findings: "note-unplaced on-hold"},
+		{name: "RBA not written yet", change: func(g *zos.Group) {
+			g.Members[0].Log.Latest, g.Members[0].BSDS.HighestWritten = rbaIn(7), rbaIn(7)
+		}, kept: "QMA1 -, QMBK 5", findings: "note-unplaced on-hold"},
+		{name: "spare backup not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetNotNoted)},
+		{name: "an archive has the name of an active log", change: func(g *zos.Group) {
+			g.Members[1].BSDS.Active[0][0].DataSet = archiveEntry(g, 0, 1, 0).DataSet
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchiveNamedTwice)},
+		{name: "LOGS names a non-member", change: func(g *zos.Group) {
+			g.Structures[0].Backup.Logs = []string{"QMA1", "QMZ9"}
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
+		{name: "the administration structure has failed", change: func(g *zos.Group) { g.Admin.Status = zos.Failed }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
+		{name: "a backup that ends before it begins", change: func(g *zos.Group) {
+			b := &g.Structures[0].Backup
+			b.Start, b.End = rbaIn(10), rbaIn(9)
+		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
+		{name: "the repository has no backup", change: func(g *zos.Group) { g.HasRepository = true }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
+		{name: "copies with different LRSNs: the lower counts", change: func(g *zos.Group) {
+			recentPageSets(g)
+			archiveEntry(g, 1, 1, 10).StartLRSN = lrsnIn(4)
+		}, kept: "QMA1 3, QMBK 3"},
+	} {
+		test.run(t)
+	}
+}
+
+// A data set created long after the log that the BSDS records for it may hold a different
+// log. It must not be deleted.
+func TestRecreatedDataSetIsKept(t *testing.T) {
+	g := defaultGroup()
+	name := archiveEntry(g, 0, 0, 2).DataSet
+	for i := range g.Members[0].Archives.NonVSAM {
+		if e := &g.Members[0].Archives.NonVSAM[i]; e.Name == name {
+			e.Creation = archiveEntry(g, 0, 0, 2).EndTime.Add(72 * time.Hour)
+		}
+	}
+	for _, set := range deletedDataSets(archives.Of(g, archives.Rules{}))["QMA1"] {
+		if set.DataSet == name {
+			t.Errorf("%s is deleted", name)
+		}
+	}
+}

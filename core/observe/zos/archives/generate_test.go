@@ -1,0 +1,246 @@
+package archives_test
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+)
+
+// upTo draws a uniform number in [0, n]. It applies splitmix64 because rapid favours
+// small values.
+func upTo(t *rapid.T, n int, label string) int {
+	x := rapid.Uint64().Draw(t, label) + 0x9e3779b97f4a7c15
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return int((x ^ x>>31) % uint64(n+1))
+}
+
+// oneIn returns true with probability 1/n.
+func oneIn(t *rapid.T, n int, label string) bool { return upTo(t, n-1, label) == 0 }
+
+// scenario is a generated group and its rules.
+type scenario struct {
+	group      *zos.Group
+	rules      archives.Rules
+	hasAnomaly bool // data is missing or contradictory, so more is retained than recovery needs
+}
+
+// drawScenario generates a group, either from zostest or with logs of random size and
+// speed. Most groups are healthy, so that some data sets are deleted.
+func drawScenario(t *rapid.T) scenario {
+	sc := scenario{rules: archives.Rules{Generations: upTo(t, 2, "generations")}}
+	if oneIn(t, 2, "spare") { // replaces a generation, so that as many scenarios have enough notes
+		sc.rules = archives.Rules{Generations: max(sc.rules.Generations-1, 0), Spare: true}
+	}
+	if oneIn(t, 3, "simulated") {
+		g := zostest.Group(zostest.Size{Members: 3 + upTo(t, 1, "members"), Structures: 3 + upTo(t, 1, "structures"), Archives: 12})
+		sc.group = &g
+		zostest.NotePageSets(sc.group, 1+upTo(t, 4, "noted"))
+		if oneIn(t, 4, "shipped") {
+			zostest.NoteShipped(sc.group, 1+upTo(t, 4, "sent"))
+		}
+		sc.group.Notes = withCommonLRSN(sc.group)
+	} else {
+		sc.group = drawGroup(t)
+	}
+	drawLosses(t, sc.group)
+	sc.hasAnomaly = slices.ContainsFunc(sc.group.Members, func(m zos.Member) bool { return countDistinctRBAs(retainedNotes(sc, m.Name)) < sc.rules.Most() })
+	if oneIn(t, 3, "odd") {
+		sc.hasAnomaly = true
+		drawAnomaly(t, sc.group)
+	}
+	return sc
+}
+
+// timeWritten returns a time at which an RBA was being written.
+func timeWritten(p *bsds.Print, at bsds.RBA, now time.Time) time.Time {
+	for _, place := range p.Holding(at) {
+		now = place.Log.StartTime
+	}
+	return now
+}
+
+func countDistinctRBAs(notes []zos.Note) int {
+	all := map[string]bool{}
+	for _, n := range notes {
+		all[n.Position] = true
+	}
+	return len(all)
+}
+
+// withCommonLRSN returns the group's notes with the same LRSN in all "shipped" notes. The
+// members switch logs at different times, and this LRSN is in every member's BSDS.
+func withCommonLRSN(g *zos.Group) []zos.Note {
+	var notes []zos.Note
+	for _, n := range g.Notes {
+		if n.Kind == "shipped" {
+			n.Text = "lrsn=" + g.Members[0].Usage.Structures.From.String()
+		}
+		notes = append(notes, n)
+	}
+	return notes
+}
+
+// drawGroup generates members whose logs end at the same time, and their structures and
+// notes.
+func drawGroup(t *rapid.T) *zos.Group {
+	now := logStart.Add(48 * time.Hour)
+	g := &zos.Group{Name: "QSG1", Observed: now}
+	maxAge := [...]int{2, 2, 2, 2} // how many ranges back each kind of requirement may lie
+	maxAge[upTo(t, len(maxAge)-1, "oldest")] = 9
+	for i := range 2 + upTo(t, 2, "members") {
+		g.Members = append(g.Members, drawMember(t, fmt.Sprintf("QMA%d", i+1), now, maxAge[0], maxAge[1]))
+	}
+	for i := range 1 + upTo(t, 2, "structures") {
+		owner := &g.Members[upTo(t, len(g.Members)-1, "by")]
+		start := drawRBA(t, owner.BSDS, maxAge[2], "image")
+		end := min(start+uint64(upTo(t, 3*rangeBytes, "image size")), owner.BSDS.HighestWritten.Value())
+		s := newStructure(fmt.Sprintf("APPL%d", i+1), owner.Name, 0)
+		s.Backup.Start, s.Backup.End = rba(start), rba(max(start, end))
+		g.Structures = append(g.Structures, s)
+	}
+	for i := range g.Members {
+		m := &g.Members[i]
+		for n := range 1 + upTo(t, 2, "page set copies") {
+			at := rba(drawRBA(t, m.BSDS, maxAge[3]*(n+1), "noted"))
+			g.Notes = append(g.Notes, zos.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "pageset-backup", At: timeWritten(m.BSDS, at, now), Position: at.String()})
+		}
+		if oneIn(t, 6, "shipped") {
+			log := m.BSDS.Archive[0][max(0, len(m.BSDS.Archive[0])-1-upTo(t, 8, "sent"))]
+			g.Notes = append(g.Notes, zos.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "shipped", At: log.StartTime, Position: log.Start.String(),
+				Text: "lrsn=" + m.BSDS.Archive[0][len(m.BSDS.Archive[0])-1].StartLRSN.String()})
+		}
+	}
+	return g
+}
+
+// drawMember generates a member whose newest log range is being written at now.
+func drawMember(t *rapid.T, name string, now time.Time, restart, unit int) zos.Member {
+	count := 6 + upTo(t, 12, "ranges")
+	times := make([][2]time.Time, count) // newest first
+	at := now
+	for i := range times {
+		from := at.Add(-time.Duration(1+upTo(t, 7000, "seconds")) * time.Second)
+		times[i] = [2]time.Time{from, at}
+		at = from
+		if oneIn(t, 4, "idle") {
+			at = from.Add(-time.Duration(upTo(t, 7000, "idle seconds")) * time.Second)
+		}
+	}
+	ring, offloading := 2+upTo(t, 3, "ring"), upTo(t, 2, "not archived yet")
+	m := zos.Member{Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1"}}
+	p := &bsds.Print{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name}
+	next := uint64(firstByte + upTo(t, 1<<20, "first byte"))
+	for k := range count {
+		back := count - 1 - k
+		size := uint64(1 + upTo(t, 2*rangeBytes, "size"))
+		log := bsds.Log{Start: rba(next), End: rba(next + size - 1), StartTime: times[back][0]}
+		log.StartLRSN, _ = bsds.LRSNAt(times[back][0])
+		if back > 0 {
+			log.EndLRSN, _ = bsds.LRSNAt(times[back][1])
+		}
+		next += size
+		for copyNum := range bsds.Copies {
+			if back < max(ring, offloading+1) {
+				active := log
+				active.DataSet, active.Status = fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyNum+1, k), bsds.Reusable
+				p.Active[copyNum] = append(p.Active[copyNum], active)
+			}
+			if back > offloading {
+				log.DataSet, log.Catalogued = archiveName(name, copyNum+1, k), bsds.Yes
+				p.Archive[copyNum] = append(p.Archive[copyNum], log)
+				m.Archives.NonVSAM = append(m.Archives.NonVSAM, idcams.NonVSAM{Name: log.DataSet, Creation: now})
+			}
+		}
+	}
+	p.HighestWritten = rba(next - 1)
+	m.BSDS = p
+	m.Usage = zos.LogUsage{Known: true, Restart: rba(drawRBA(t, p, min(restart, 3), "restart")), PageSets: zos.LogNeed{Printed: true, From: rba(drawRBA(t, p, unit, "page sets"))}}
+	if oneIn(t, 3, "offline") {
+		m.Usage.HasOffline, m.Usage.RestartOffline = true, rba(drawRBA(t, p, restart, "offline"))
+	}
+	if oneIn(t, 3, "unit") {
+		m.Usage.Unit = zos.LogNeed{Printed: true, From: rba(drawRBA(t, p, unit, "unit"))}
+	}
+	if oneIn(t, 3, "row") {
+		all := rangesOf(p)
+		m.Usage.Structures = zos.LRSNNeed{Printed: true, From: all[max(0, len(all)-1-upTo(t, unit, "row's range"))].log.StartLRSN}
+	}
+	return m
+}
+
+// drawRBA draws an RBA from the newest ranges of a log.
+func drawRBA(t *rapid.T, p *bsds.Print, newest int, label string) uint64 {
+	all := rangesOf(p)
+	r := all[max(0, len(all)-1-upTo(t, newest, label))]
+	return r.from + uint64(upTo(t, int(r.to-r.from), label+" in it"))
+}
+
+// drawLosses uncatalogues some data sets, and occasionally both copies of a range.
+func drawLosses(t *rapid.T, g *zos.Group) {
+	for i := range g.Members {
+		m := &g.Members[i]
+		for range upTo(t, 2, "losses") {
+			if n := len(m.Archives.NonVSAM); n > 0 && oneIn(t, 2, "loss") {
+				removeFromCatalog(m, m.Archives.NonVSAM[upTo(t, n-1, "lost")].Name)
+			}
+		}
+		if logs := m.BSDS.Archive; oneIn(t, 6, "both") {
+			k := upTo(t, len(logs[0])-1, "of both")
+			removeFromCatalog(m, logs[0][k].DataSet)
+			removeFromCatalog(m, logs[1][k].DataSet)
+		}
+	}
+}
+
+func removeFromCatalog(m *zos.Member, name string) {
+	for i, entry := range m.Archives.NonVSAM {
+		if entry.Name == name {
+			m.Archives.NonVSAM = append(m.Archives.NonVSAM[:i:i], m.Archives.NonVSAM[i+1:]...)
+			m.Archives.Missing = append(m.Archives.Missing, name)
+			return
+		}
+	}
+}
+
+// drawAnomaly makes one piece of data missing or contradictory.
+func drawAnomaly(t *rapid.T, g *zos.Group) {
+	m := &g.Members[upTo(t, len(g.Members)-1, "odd member")]
+	copyNum := upTo(t, 1, "odd copy")
+	logs := m.BSDS.Archive[copyNum]
+	log := &logs[upTo(t, len(logs)-1, "odd log")]
+	s := &g.Structures[upTo(t, len(g.Structures)-1, "odd structure")]
+	anomalies := []func(){
+		func() { s.Status = zos.Failed },
+		func() { s.Backup.Status = zos.InBackup },
+		func() { s.Backup = zos.Backup{} },
+		func() { s.Defined.Level = zos.Number{} },
+		func() { m.Usage = zos.LogUsage{} },
+		func() { m.BSDS = nil },
+		func() { g.Notes = nil },
+		func() { g.Notes[0].Position = "" },
+		func() { g.Notes[0].Position = rba(1).String() },
+		func() { log.EndLRSN = bsds.LRSN{} },
+		func() { log.Catalogued = bsds.No; removeFromCatalog(m, log.DataSet) },
+		func() { *log = logs[0]; m.BSDS.Archive[copyNum] = logs[1:] },
+		func() { m.BSDS.Archive = [bsds.Copies][]bsds.Log{logs[1:], logs[1:]} },
+		func() { m.BSDS.Archive = [bsds.Copies][]bsds.Log{} },
+		func() { m.BSDS.Active = [bsds.Copies][]bsds.Log{} },
+		func() { m.BSDS.Active[copyNum][len(m.BSDS.Active[copyNum])-1].Status = bsds.Stopped },
+		func() { m.Archives, m.HasArchives = idcams.Listing{}, false },
+		func() { g.Holds = append(g.Holds, zos.Hold{On: m.Name, ID: "1", Segment: log.DataSet}) },
+		func() {
+			g.HasRepository = true
+			g.Repository = []zos.BackupRow{{Structure: s.Name, QueueManager: m.Name, Start: log.Start, End: log.End}}
+		},
+	}
+	anomalies[upTo(t, len(anomalies)-1, "what")]()
+}

@@ -1,0 +1,213 @@
+package archives_test
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// In the test logs, each range has 4096 bytes and lasts 1000 seconds. Range 0 starts at
+// firstByte.
+const (
+	firstByte  = 0x100000
+	rangeBytes = 0x1000
+	rangeTime  = 1000 * time.Second
+)
+
+// logStart is the start time of range 0 on every member.
+var logStart = time.Date(2026, time.May, 27, 12, 0, 0, 0, time.UTC)
+
+func rba(value uint64) bsds.RBA {
+	a, err := bsds.NewRBA(value, bsds.Six)
+	if err != nil {
+		panic(err)
+	}
+	return a
+}
+
+// rbaIn returns an RBA within range k.
+func rbaIn(k int) bsds.RBA { return rba(uint64(firstByte + k*rangeBytes + 0x123)) }
+
+// lrsnAt returns the LRSN at an offset from logStart.
+func lrsnAt(after time.Duration) bsds.LRSN {
+	l, ok := bsds.LRSNAt(logStart.Add(after))
+	if !ok {
+		panic("no LRSN of " + after.String())
+	}
+	return l
+}
+
+// lrsnIn returns the LRSN in the middle of range k.
+func lrsnIn(k int) bsds.LRSN { return lrsnAt(time.Duration(k)*rangeTime + rangeTime/2) }
+
+// rangeLog returns the BSDS entry for range k. The current log has no end LRSN.
+func rangeLog(k int, name string, isCurrent bool) bsds.Log {
+	start := uint64(firstByte + k*rangeBytes)
+	log := bsds.Log{DataSet: name, Start: rba(start), End: rba(start + rangeBytes - 1), StartLRSN: lrsnAt(time.Duration(k) * rangeTime), StartTime: logStart.Add(time.Duration(k) * rangeTime)}
+	if !isCurrent {
+		log.EndLRSN, log.EndTime = lrsnAt(time.Duration(k+1)*rangeTime), logStart.Add(time.Duration(k+1)*rangeTime)
+	}
+	return log
+}
+
+func archiveName(member string, copyNum, k int) string {
+	return fmt.Sprintf("MQP.%s.ARC%d.A%07d", member, copyNum, k)
+}
+
+// newMember returns a member with ranges 0 to n-1 archived in two catalogued copies. The
+// active logs hold the last three ranges, of which n is current. The restart point is in
+// range n-1.
+func newMember(name string, n int) zos.Member {
+	m := zos.Member{
+		Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1", "MQP." + name + ".ARC2"},
+		Usage: zos.LogUsage{Known: true, Restart: rbaIn(n - 1), PageSets: zos.LogNeed{From: rbaIn(n - 1), Printed: true}},
+	}
+	p := &bsds.Print{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name, HighestWritten: rbaIn(n)}
+	for copyNum := range bsds.Copies {
+		for k := range n + 1 {
+			if k > n-3 {
+				active := rangeLog(k, fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyNum+1, k%3+1), k == n)
+				active.Status = bsds.Reusable
+				if k == n {
+					active.Status = bsds.NotReusable
+				}
+				p.Active[copyNum] = append(p.Active[copyNum], active)
+			}
+			if k == n {
+				continue
+			}
+			log := rangeLog(k, archiveName(name, copyNum+1, k), false)
+			log.Volume, log.Catalogued = "MQA001", bsds.Yes
+			p.Archive[copyNum] = append(p.Archive[copyNum], log)
+			m.Archives.NonVSAM = append(m.Archives.NonVSAM, idcams.NonVSAM{
+				Name: log.DataSet, Creation: logStart, Expiration: idcams.Expiration{Known: true},
+				Volumes: []idcams.Volume{{Serial: "MQA001", Device: "3010200F"}},
+			})
+		}
+	}
+	m.BSDS = p
+	return m
+}
+
+// newStructure returns a structure that owner backed up in range k.
+func newStructure(name, owner string, k int) zos.Structure {
+	return zos.Structure{
+		Name: name, Status: zos.Active, Defined: zos.Definition{Known: true, Level: zos.Of(5), Recover: zos.Yes},
+		Backup: zos.Backup{Known: true, Status: zos.Active, QueueManager: owner, Start: rbaIn(k), End: rba(rbaIn(k).Value() + 16), Logs: []string{owner}},
+	}
+}
+
+// pageSetNote returns the note of a page set backup taken in range k.
+func pageSetNote(member string, id, k int) zos.Note {
+	return zos.Note{On: member, ID: fmt.Sprint(id), Kind: "pageset-backup", At: logStart.Add(time.Duration(k) * rangeTime), Position: rbaIn(k).String(), Line: 2}
+}
+
+// defaultGroup returns a healthy group. QMA1 and QMBK each have 12 archived ranges and a
+// page set backup in range 8. QMBK backed up APPL1 in range 10.
+//
+// Restart needs the log from range 11, the structure from range 9 (600 seconds of EXCLINT
+// before range 10), and the page sets from range 5 (three before range 8).
+func defaultGroup() *zos.Group {
+	now := logStart.Add(12*rangeTime + rangeTime/2)
+	return &zos.Group{
+		Name: "QSG1", Observed: now, Now: mq.LocalStamp(now),
+		Members:    []zos.Member{newMember("QMA1", 12), newMember("QMBK", 12)},
+		Structures: []zos.Structure{newStructure("APPL1", "QMBK", 10)},
+		Notes:      []zos.Note{pageSetNote("QMA1", 1, 8), pageSetNote("QMBK", 2, 8)},
+	}
+}
+
+func decide(facts archives.Facts) recovery.Decision {
+	var inventories []recovery.Inventory
+	for _, log := range facts.Logs {
+		inventories = append(inventories, log.Inventory)
+	}
+	return recovery.Decide(inventories, recovery.Promise{Strategy: recovery.Conservative})
+}
+
+// oldestKept describes the decision for each member: the number of the oldest retained
+// data set if exactly the older ones are deleted, "-" if none is deleted, or else the
+// deleted names.
+func oldestKept(facts archives.Facts) string {
+	decision := decide(facts)
+	var parts []string
+	for i, log := range facts.Logs {
+		parts = append(parts, log.Member+" "+oldestKeptOf(log, decision.Managers[i]))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func oldestKeptOf(log archives.Log, m recovery.ManagerDecision) string {
+	var deleted []string
+	last, oldest := -1, -1
+	for i, v := range m.Verdicts {
+		checks := log.DataSets[i]
+		switch {
+		case v.Kind.Goes():
+			deleted = append(deleted, checks.DataSet)
+			last = archiveNumber(checks.DataSet)
+		case oldest < 0 && checks.Copy > 0 && m.Inventory.Segments[i].State != recovery.Absent:
+			oldest = archiveNumber(checks.DataSet)
+		}
+	}
+	switch {
+	case len(deleted) == 0:
+		return "-"
+	case oldest > last:
+		return strconv.Itoa(oldest)
+	case oldest < 0:
+		return "active"
+	}
+	return "deletes " + strings.Join(deleted, " ")
+}
+
+func archiveNumber(name string) int {
+	n, err := strconv.Atoi(name[strings.LastIndexByte(name, '.')+2:])
+	if err != nil {
+		panic(err)
+	}
+	return n
+}
+
+// findingCodes returns the sorted, distinct codes of all findings.
+func findingCodes(facts archives.Facts) string {
+	var all []finding.Finding
+	for _, log := range facts.Logs {
+		all = append(all, log.Inventory.Open...)
+	}
+	all = append(all, decide(facts).Findings...)
+	var codes []string
+	for _, f := range all {
+		codes = append(codes, string(f.Code))
+	}
+	slices.Sort(codes)
+	return strings.Join(slices.Compact(codes), " ")
+}
+
+// checkRetention compares oldestKept and findingCodes with the expected values.
+func checkRetention(t *testing.T, g *zos.Group, rules archives.Rules, wantKept, wantFindings string) archives.Facts {
+	t.Helper()
+	facts := archives.Of(g, rules)
+	if got := oldestKept(facts); got != wantKept {
+		t.Errorf("kept from %q, want %q", got, wantKept)
+	}
+	if got := findingCodes(facts); got != wantFindings {
+		t.Errorf("findings %q, want %q", got, wantFindings)
+		for _, log := range facts.Logs {
+			t.Log(log.Member, log.Inventory.Open)
+		}
+		t.Log(decide(facts).Findings)
+	}
+	return facts
+}

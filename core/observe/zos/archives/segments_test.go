@@ -1,0 +1,276 @@
+package archives_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// editArchive changes QMA1's BSDS entries for range k in one copy, or in both if copyNum
+// is 0. An entry is removed if change returns false.
+func editArchive(g *zos.Group, copyNum, k int, change func(log *bsds.Log) bool) {
+	for c := range bsds.Copies {
+		if copyNum != 0 && copyNum != c+1 {
+			continue
+		}
+		logs := g.Members[0].BSDS.Archive[c]
+		g.Members[0].BSDS.Archive[c] = slices.DeleteFunc(logs, func(log bsds.Log) bool {
+			return log.DataSet == archiveName("QMA1", c+1, k) && !change(&log)
+		})
+		for i := range logs {
+			if logs[i].DataSet == archiveName("QMA1", c+1, k) {
+				change(&logs[i])
+			}
+		}
+	}
+}
+
+func removeEntry(*bsds.Log) bool { return false }
+
+// A recovery can read either copy of a range, or an active log. A required range that
+// none of them has blocks deletion.
+func TestMissingArchives(t *testing.T) {
+	stopped := func(g *zos.Group, k int, copyNums ...int) {
+		for _, copyNum := range copyNums {
+			for i := range g.Members[0].BSDS.Active[copyNum-1] {
+				if log := &g.Members[0].BSDS.Active[copyNum-1][i]; log.Start == rba(uint64(firstByte+k*rangeBytes)) {
+					log.Status = bsds.Stopped
+				}
+			}
+		}
+	}
+	tests := []retentionCase{
+		{name: "one copy of a needed range is missing", change: func(g *zos.Group) { uncatalogue(g, "QMA1", 1, 7) }, kept: "QMA1 5, QMBK 5"},
+		{name: "one copy each of two ranges is missing", change: func(g *zos.Group) { uncatalogue(g, "QMA1", 1, 7); uncatalogue(g, "QMA1", 2, 8) }, kept: "QMA1 5, QMBK 5"},
+		{name: "both copies of a needed range are missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 9) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "both copies of an unneeded range are missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 1) }, kept: "QMA1 5, QMBK 5"},
+		{name: "both copies missing, active logs have the range", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11) }, kept: "QMA1 5, QMBK 5"},
+		{name: "both copies missing, one active log stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopped(g, 11, 1) }, kept: "QMA1 5, QMBK 5"},
+		{name: "both copies missing, both active logs stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopped(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "a range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, 0, 9, removeEntry) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "an unneeded range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, 0, 1, removeEntry) }, kept: "QMA1 5, QMBK 5"},
+		{name: "a range is missing in one copy", change: func(g *zos.Group) { editArchive(g, 2, 9, removeEntry) }, kept: "QMA1 5, QMBK 5"},
+		{name: "a range is only in the active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry) }, kept: "QMA1 5, QMBK 5"},
+		{name: "a range is only in stopped active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry); stopped(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "the current log is stopped", change: func(g *zos.Group) { stopped(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "attached-unknown receiver-lost"},
+		{name: "no active logs", change: func(g *zos.Group) { g.Members[0].BSDS.Active = [2][]bsds.Log{} }, kept: "QMA1 -, QMBK 5", findings: "attached-unknown"},
+		{name: "single archiving", change: func(g *zos.Group) { g.Members[0].BSDS.Archive[1] = nil }, kept: "QMA1 5, QMBK 5"},
+		{name: "a copy written with CATALOG(NO) is kept", change: func(g *zos.Group) { setCatalogNo(g, 2) }, kept: "QMA1 deletes " + archiveNames("QMA1", 1, 0, 5) + ", QMBK 5", findings: "state-unknown"},
+		{name: "both copies CATALOG(NO)", change: func(g *zos.Group) { setCatalogNo(g, 1); setCatalogNo(g, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-unreadable"},
+		{name: "both copies CATALOG(NO), active logs suffice", change: func(g *zos.Group) {
+			setCatalogNo(g, 1)
+			setCatalogNo(g, 2)
+			recentPageSets(g)
+			g.Members[0].Usage.Restart = rbaIn(11)
+			g.Structures[0].Defined.Recover = zos.No
+			g.Notes[0].Position = rbaIn(12).String()
+			for copyNum := range bsds.Copies {
+				for k := 3; k < 10; k++ { // includes the three ranges before the noted RBA
+					active := rangeLog(k, fmt.Sprintf("MQP.QMA1.LOGCOPY%d.DS%02d", copyNum+1, k+10), false)
+					active.Status = bsds.Reusable
+					g.Members[0].BSDS.Active[copyNum] = append(g.Members[0].BSDS.Active[copyNum], active)
+				}
+			}
+		}, kept: "QMA1 -, QMBK 9", findings: "state-unknown"},
+		{name: "the catalog was not queried", change: func(g *zos.Group) {
+			g.Members[0].Archives, g.Members[0].Searched, g.Members[0].HasArchives = idcams.Listing{}, nil, false
+		}, kept: "QMA1 -, QMBK 5", findings: "receiver-unreadable"},
+		{name: "a name is in both copies", change: func(g *zos.Group) {
+			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.DataSet = archiveName("QMA1", 1, 3); return true })
+		}, kept: "QMA1 -, QMBK 5", findings: "facts-unreadable"},
+		{name: "two widths", change: func(g *zos.Group) {
+			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start, log.End = log.Start.Wide(), log.End.Wide(); return true })
+		}, kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
+		{name: "no range", change: func(g *zos.Group) {
+			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start = bsds.RBA{}; return true })
+		}, kept: "QMA1 -, QMBK 5", findings: "facts-unreadable"},
+	}
+	for _, test := range tests {
+		test.run(t)
+	}
+}
+
+// archiveNames returns the names of ranges [from, to) in one copy.
+func archiveNames(member string, copyNum, from, to int) string {
+	var all []string
+	for k := from; k < to; k++ {
+		all = append(all, archiveName(member, copyNum, k))
+	}
+	return strings.Join(all, " ")
+}
+
+// setCatalogNo marks one copy of QMA1's archives as written with CATALOG(NO).
+func setCatalogNo(g *zos.Group, copyNum int) {
+	m := &g.Members[0]
+	for i := range m.BSDS.Archive[copyNum-1] {
+		m.BSDS.Archive[copyNum-1][i].Catalogued = bsds.No
+		m.Archives.Missing = append(m.Archives.Missing, m.BSDS.Archive[copyNum-1][i].DataSet) // expected with CATALOG(NO)
+	}
+	m.Archives.NonVSAM = slices.DeleteFunc(m.Archives.NonVSAM, func(n idcams.NonVSAM) bool { return strings.Contains(n.Name, fmt.Sprintf(".ARC%d.", copyNum)) })
+}
+
+// formatSegments formats each segment as number.copy:state, with * if it is needed.
+func formatSegments(log archives.Log) string {
+	var parts []string
+	for i, s := range log.Inventory.Segments {
+		checks := log.DataSets[i]
+		text := s.State.String()
+		if checks.Copy > 0 {
+			text = fmt.Sprintf("%d.%d:%s", archiveNumber(checks.DataSet), checks.Copy, text)
+		}
+		if checks.Needed {
+			text += "*"
+		}
+		parts = append(parts, text)
+	}
+	return strings.Join(parts, " ")
+}
+
+// Segments are ordered oldest first, with copies adjacent. A missing archive is omitted
+// if active logs cover its range.
+func TestSegments(t *testing.T) {
+	g := defaultGroup()
+	g.Members[0] = newMember("QMA1", 4)
+	recentPageSets(g)
+	g.Notes[0].Position = rbaIn(4).String()
+	g.Structures = []zos.Structure{{Name: "APPL2", Defined: zos.Definition{Known: true, Level: zos.Of(5), Recover: zos.No}}}
+	g.Members[0].Usage = zos.LogUsage{Known: true, Restart: rbaIn(1), PageSets: zos.LogNeed{From: rbaIn(4), Printed: true}}
+	uncatalogue(g, "QMA1", 2, 1)
+	uncatalogueBoth(g, "QMA1", 3)
+	editArchive(g, 0, 0, func(log *bsds.Log) bool { log.End = rba(firstByte + 0x7ff); return true })
+	log := archives.Of(g, archives.Rules{}).Logs[0]
+	if got, want := formatSegments(log), "0.1:saved 0.2:saved absent 1.1:saved* 1.2:absent* 2.1:saved* 2.2:saved* current"; got != want {
+		t.Errorf("segments\n%s\nwant\n%s", got, want)
+	}
+	var others []int
+	for _, checks := range log.DataSets {
+		others = append(others, checks.Other)
+	}
+	if want := []int{1, 0, -1, -1, 3, 6, 5, -1}; !slices.Equal(others, want) {
+		t.Errorf("other copies %v, want %v", others, want)
+	}
+	var uncatalogued []string
+	for _, u := range log.Uncatalogued {
+		uncatalogued = append(uncatalogued, u.DataSet)
+	}
+	if want := []string{archiveName("QMA1", 2, 1), archiveName("QMA1", 1, 3), archiveName("QMA1", 2, 3)}; !slices.Equal(uncatalogued, want) {
+		t.Errorf("not catalogued %v", uncatalogued)
+	}
+	gap, current := log.Inventory.Segments[2], log.Inventory.Segments[7]
+	if gap.From != firstByte+0x800 || gap.To != firstByte+0xfff || gap.ID.Name != "RBA 000000100800 to 000000100FFF" {
+		t.Errorf("gap %+v", gap)
+	}
+	if current.From != firstByte+4*rangeBytes || current.ID.Name != "MQP.QMA1.LOGCOPY1.DS02" || current.Bytes != 0x124 {
+		t.Errorf("end %+v", current)
+	}
+	inv := log.Inventory
+	if inv.Segments[0].Bytes != 0x800 || inv.QueueManager != "QMA1" || !inv.Observed.Equal(g.Observed) || inv.Weakest != recovery.Conservative ||
+		inv.Incarnation != "QMA1 of QSG1, BSDS MQP.QMA1.BSDS01 version 1" {
+		t.Errorf("inventory %+v", inv)
+	}
+}
+
+// Full active logs that are not archived yet belong to the current segment.
+func TestUnarchivedActiveLogs(t *testing.T) {
+	g := defaultGroup()
+	editArchive(g, 0, 11, removeEntry)
+	editArchive(g, 0, 10, removeEntry)
+	log := archives.Of(g, archives.Rules{}).Logs[0]
+	end := log.Inventory.Segments[len(log.Inventory.Segments)-1]
+	if end.State != recovery.Current || end.From != firstByte+10*rangeBytes || end.To != firstByte+13*rangeBytes-1 || end.Bytes != 2*rangeBytes+0x124 {
+		t.Errorf("end %+v", end)
+	}
+}
+
+// A data set on several volumes has one BSDS entry per volume but is one segment.
+func TestVolumes(t *testing.T) {
+	g := defaultGroup()
+	m := &g.Members[0]
+	half := m.BSDS.Archive[0][3]
+	m.BSDS.Archive[0][3].End = rba(half.Start.Value() + 0x7ff)
+	half.Start, half.Volume = rba(half.Start.Value()+0x800), "MQA002"
+	half.StartLRSN = lrsnAt(3*rangeTime + 500*time.Second)
+	m.BSDS.Archive[0] = slices.Insert(m.BSDS.Archive[0], 4, half)
+	facts := checkRetention(t, g, archives.Rules{}, "QMA1 5, QMBK 5", "")
+	checks := facts.Logs[0].DataSets[6]
+	if checks.DataSet != archiveName("QMA1", 1, 3) || checks.Start != rba(firstByte+3*rangeBytes) || checks.End != rba(firstByte+4*rangeBytes-1) || checks.Volume != "MQA001,MQA002" ||
+		checks.StartLRSN != lrsnAt(3*rangeTime) || checks.Other != 7 {
+		t.Errorf("data set %+v", checks)
+	}
+	m.BSDS.Archive[0][4].Start = rba(half.Start.Value() + 1) // a byte is missing between them
+	checkRetention(t, g, archives.Rules{}, "QMA1 -, QMBK 5", "facts-unreadable")
+}
+
+// A data set carries its catalog entry, and any change to either changes the fingerprint.
+func TestCatalogEntry(t *testing.T) {
+	g := defaultGroup()
+	day := time.Date(2026, 6, 11, 0, 0, 0, 0, time.UTC)
+	entry := &g.Members[0].Archives.NonVSAM[0]
+	entry.Expiration = idcams.Expiration{Known: true, Day: day}
+	entry.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "00000000"}}
+	g.Members[0].Archives.NonVSAM[1].Volumes = []idcams.Volume{{Serial: "T00001", Device: "78008080"}}
+	log := archives.Of(g, archives.Rules{}).Logs[0]
+	checks := log.DataSets[0]
+	if !checks.Migrated || !checks.Expires.Day.Equal(day) || checks.Entry == nil || checks.Copy != 1 || log.DataSets[2].Tape != idcams.Yes || log.DataSets[1].Tape != idcams.No {
+		t.Errorf("data set %+v, tape %s", checks, log.DataSets[2].Tape)
+	}
+	previous := log.Inventory.Segments[0].Fingerprint
+	changes := map[string]func(){
+		"volume":               func() { entry.Volumes[0].Serial = "MQA009" },
+		"catalogued again":     func() { entry.Creation = logStart.AddDate(0, 0, 1) },
+		"made again":           func() { g.Members[0].BSDS.Archive[0][0].Created = logStart },
+		"it ends later":        func() { g.Members[0].BSDS.Archive[0][0].End = rba(firstByte + 0xffe) },
+		"no longer migrated":   func() { entry.Volumes = []idcams.Volume{{Serial: "MQA001", Device: "3010200F"}} },
+		"catalogued no longer": func() { uncatalogue(g, "QMA1", 1, 0) },
+	}
+	for _, name := range []string{"volume", "catalogued again", "made again", "it ends later", "no longer migrated", "catalogued no longer"} {
+		changes[name]()
+		current := archives.Of(g, archives.Rules{}).Logs[0].Inventory.Segments[0].Fingerprint
+		if current == previous || current == "" {
+			t.Errorf("%s: the fingerprint is still %q", name, current)
+		}
+		previous = current
+	}
+}
+
+// Data sets named like archive logs but absent from every BSDS are strays. A BSDS copy
+// belongs to the archive log with the same number.
+func TestStrays(t *testing.T) {
+	g := defaultGroup()
+	m := &g.Members[0]
+	m.BSDS.Archive[0][2].DataSet = "MQP.QMA1.ARC1.D26147.T1234567.A0000002" // TSTAMP(YES)
+	m.Archives.NonVSAM[2].Name = m.BSDS.Archive[0][2].DataSet
+	m.Searched = append(m.Searched, "MQP.SHARED")
+	g.Members[1].Searched = append(g.Members[1].Searched, "MQP.SHARED")
+	for _, name := range []string{
+		"MQP.QMA1.ARC1.A0000099", "MQP.QMA1.ARC1.B0000001", "MQP.QMA1.ARC1.B0000099", "MQP.QMA1.ARC1.D26147.T1234569.B0000002",
+		"MQP.QMA1.ARC1.BACKUP", "MQP.QMA1.ARC1X.A0000098", "MQP.SHARED.A0000001", archiveName("QMBK", 1, 3),
+	} {
+		m.Archives.NonVSAM = append(m.Archives.NonVSAM, idcams.NonVSAM{Name: name})
+	}
+	g.Members[1].Archives.NonVSAM = append(g.Members[1].Archives.NonVSAM, idcams.NonVSAM{Name: "MQP.SHARED.A0000001"})
+	strays := func() string {
+		var list []string
+		for _, log := range archives.Of(g, archives.Rules{}).Logs {
+			for _, s := range log.Strays {
+				list = append(list, log.Member+" "+s.Name)
+			}
+		}
+		return strings.Join(list, ", ")
+	}
+	if got, want := strays(), "QMA1 MQP.QMA1.ARC1.A0000099, QMA1 MQP.QMA1.ARC1.B0000099, QMA1 MQP.SHARED.A0000001"; got != want {
+		t.Errorf("strays %s\nwant %s", got, want)
+	}
+	g.Members[1].BSDS = nil
+	if got := strays(); got != "" {
+		t.Errorf("strays %s, although a BSDS was not read", got)
+	}
+}

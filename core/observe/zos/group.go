@@ -1,0 +1,216 @@
+package zos
+
+import (
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Group is the observed state of a queue-sharing group. Data that was not queried, not
+// returned or invalid is marked as unknown; it never appears as 0 or NO.
+type Group struct {
+	Name string
+	// Standalone marks a queue manager outside any queue-sharing group. It is the only
+	// member, under the same name, and there are no structures.
+	Standalone bool
+	Observed   time.Time // time of the latest response, by the group's clock; zero if unknown
+	Now        mq.Stamp  // Observed as local time, for comparison with local timestamps
+
+	Members    []Member    // sorted by name
+	Admin      Structure   // CSQ_ADMIN, which cannot be backed up
+	Structures []Structure // all other structures, sorted by name
+	DataSets   []DataSet   // sorted by structure and owner
+
+	Repository    []BackupRow  // rows of CSQ.ADMIN_B_STRBACKUP
+	HasRepository bool         // the table was read; it may be empty
+	Allocated     []Allocation // structures as reported by XCF
+	Log           []Event      // unsolicited messages, in the order of each member's log
+	Notes         []Note       // notes on the group and its members
+	Holds         []Hold       // active holds on the group and its members
+	History       []Sample     // samples from earlier runs, oldest first
+
+	// Open holds the findings about missing or invalid data.
+	Open []finding.Finding
+	// Unanswered lists the queries that got no response, formatted for reports.
+	Unanswered []string
+}
+
+// Member returns the member with the given name.
+func (g *Group) Member(name string) (*Member, bool) {
+	for i := range g.Members {
+		if g.Members[i].Name == name {
+			return &g.Members[i], true
+		}
+	}
+	return nil, false
+}
+
+// Structure returns the structure with the given name.
+func (g *Group) Structure(name string) (*Structure, bool) {
+	for i := range g.Structures {
+		if g.Structures[i].Name == name {
+			return &g.Structures[i], true
+		}
+	}
+	return nil, false
+}
+
+// DataSet returns the shared message data set that a member owns for a structure.
+func (g *Group) DataSet(structure, owner string) (*DataSet, bool) {
+	for i := range g.DataSets {
+		if g.DataSets[i].Structure == structure && g.DataSets[i].Owner == owner {
+			return &g.DataSets[i], true
+		}
+	}
+	return nil, false
+}
+
+// DataKinds is a set of flags that selects the data that [Read] collects. The members and
+// their states are always collected.
+type Wanted /*rename:Wanted:DataKinds*/ uint32
+
+// Kinds of data. Each takes a few queries to the group; BSDS and Messages take one query
+// per member.
+const (
+	Structures     Wanted = 1 << iota // definitions and status (SUMMARY)
+	Backups                           // CFSTATUS TYPE(BACKUP)
+	Connections                       // CFSTATUS TYPE(CONNECT)
+	DataSets                          // definitions, status, connections and usage of shared message data sets
+	Catalog                           // LISTCAT of the shared message data sets
+	Logs                              // DISPLAY LOG
+	Archives                          // DISPLAY ARCHIVE
+	Systems                           // DISPLAY SYSTEM
+	Usage                             // DISPLAY USAGE TYPE(DATASET)
+	BSDS                              // CSQJU004 output of each member
+	ArchiveCatalog                    // LISTCAT of each member's archive data sets; requires Archives and BSDS
+	Repository                        // CSQ.ADMIN_B_STRBACKUP
+	Allocations                       // D XCF,STR of each structure
+	Messages                          // the system log of each member
+	Notes                             // NOTE of the group and of each member
+	Holds                             // HOLD of the group and of each member
+	History                           // HISTORY of the group
+	Applications                      // DISPLAY CONN of the member that takes the backups
+
+	Everything Wanted = 1<<iota - 1
+)
+
+// Has reports whether w includes any of the kinds.
+func (w Wanted) Has(kinds Wanted) bool { return w&kinds != 0 }
+
+// Number is an optional integer. The zero value means unknown.
+type Number struct {
+	Value int64
+	Known bool
+}
+
+// KnownNumber returns a Number with the given value.
+func Of /*rename:Of:KnownNumber*/ (value int64) Number { return Number{value, true} }
+
+// Flag is an optional YES or NO. The zero value means unknown.
+type Flag uint8
+
+// Flag values.
+const (
+	Unsaid/*rename:Unsaid:FlagUnknown*/ Flag = iota
+	No
+	Yes
+)
+
+// String returns "YES", "NO", or "" if the flag is unknown.
+func (f Flag) String() string { return [...]string{"", "NO", "YES"}[min(f, Yes)] }
+
+func parseFlag(text string) Flag {
+	switch strings.ToUpper(strings.TrimSpace(text)) {
+	case "YES", "Y":
+		return Yes
+	case "NO", "N":
+		return No
+	default:
+		return Unsaid
+	}
+}
+
+// Parameters holds the parameters of a DISPLAY LOG, ARCHIVE or SYSTEM report by
+// upper-case name. A value from a SET command overrides the initial value. The map is nil
+// if the report was not read.
+type Parameters map[string]string
+
+// Number returns the named parameter as a number.
+func (p Parameters) Number(name string) Number { return parseNumber(p[name]) }
+
+// Flag returns the named parameter as a flag.
+func (p Parameters) Flag(name string) Flag { return parseFlag(p[name]) }
+
+// Status is the upper-case status of a structure, connection, backup or shared message
+// data set. It is empty if it was not reported; [Unknown] is a status that MQ itself
+// reports.
+type Status string
+
+// Status values of DISPLAY CFSTATUS. The last three apply only to data sets.
+const (
+	Active    Status = "ACTIVE"
+	Failed    Status = "FAILED"
+	NotFound  Status = "NOTFOUND" // defined, but not allocated
+	InBackup  Status = "INBACKUP"
+	InRecover Status = "INRECOVER"
+	None      Status = "NONE" // never connected; never backed up
+	Unknown   Status = "UNKNOWN"
+	New       Status = "NEW"
+	Empty     Status = "EMPTY"
+	Recovered Status = "RECOVERED"
+)
+
+// parseStatus normalizes a status. IBM's documentation and PCF write some with a space or
+// an underscore.
+func parseStatus(text string) Status {
+	text = strings.ToUpper(strings.TrimSpace(text))
+	if strings.ContainsAny(text, " _") {
+		text = strings.NewReplacer(" ", "", "_", "").Replace(text)
+	}
+	return Status(text)
+}
+
+// BackupRow is a row of CSQ.ADMIN_B_STRBACKUP, the table in which RECOVER CFSTRUCT looks
+// up backups. Its positions refer to the log of QueueManager.
+type BackupRow struct {
+	Structure, QueueManager string
+	Start, End              Position
+	At                      mq.Stamp
+	Line                    int // line in the response, starting at 1
+}
+
+// Allocation describes a structure as reported by D XCF,STR,STRNAME=.
+type Allocation struct {
+	Name        string // prefixed with the group name
+	Status      string // ALLOCATED, NOT ALLOCATED, as printed
+	SizeKB      Number // actual size in the coupling facility
+	PolicyKB    Number // maximum size in the CFRM policy
+	Duplexed    Flag
+	Facility    string   // name of the coupling facility
+	Connections []string // names of connectors
+}
+
+// Hold is an active operator hold (mqhk hold) on the group or a member. A hold with an
+// invalid end time never expires.
+type Hold struct {
+	On      string // group or member name
+	ID      string
+	Segment string    // data set name; empty for all data sets
+	Until   time.Time // zero if the hold does not expire
+	Reason  string
+	Line    int
+}
+
+// String identifies the hold in reports.
+func (h Hold) String() string { return strings.TrimSpace("hold " + h.ID + " " + h.Reason) }
+
+// Sample is a measurement from an earlier run (a row of HISTORY).
+type Sample struct {
+	At        time.Time
+	Kind      string // such as smds-used
+	Structure string
+	Owner     string // data set owner; empty for a sample of the structure
+	Value     Number
+}

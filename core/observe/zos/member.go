@@ -1,0 +1,123 @@
+package zos
+
+import (
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// MemberStatus is a member's state as DISPLAY GROUP prints it.
+type MemberStatus string
+
+// Member states. MemberUnknown is used if DISPLAY GROUP omits the member or its state.
+const (
+	MemberActive   MemberStatus = "ACTIVE"
+	MemberInactive MemberStatus = "INACTIVE" // ended normally
+	MemberFailed   MemberStatus = "FAILED"   // ended abnormally
+	MemberCreated  MemberStatus = "CREATED"  // never started
+	MemberUnknown  MemberStatus = "UNKNOWN"
+)
+
+// Member is a queue manager of the group.
+type Member struct {
+	Name          string
+	Number        Number // member number in the group
+	Prefix        string // command prefix
+	Status        MemberStatus
+	Version       string // as printed: 600, 940
+	DB2           string
+	DB2Connection string // ACTIVE, PENDING, ...
+
+	// CommandServer is Yes if the member responded to a command routed by CMDSCOPE, and
+	// No if it refused or stayed silent while other members responded.
+	CommandServer Flag
+
+	Log     Log
+	Archive Parameters // DISPLAY ARCHIVE
+	System  Parameters // DISPLAY SYSTEM
+	Usage   LogUsage
+	BSDS    *bsds.Print // nil if missing or incomplete
+
+	// Archives holds the catalog entries of the member's archive data sets: all entries
+	// under the prefixes in Searched, and any others that the BSDS names.
+	Archives    idcams.Listing
+	Searched    []string
+	HasArchives bool // every data set in the BSDS was looked up
+
+	Connections []StructureConnection // to structures (CFSTATUS TYPE(CONNECT))
+
+	// Applications lists the connected applications if HasApplications is true. Only the
+	// backup member is queried.
+	Applications    []Application
+	HasApplications bool
+}
+
+// ArchiveRetention returns ARCRETN, the retention period of new archive data sets in
+// days.
+func (m Member) ArchiveRetention() Number { return m.Archive.Number("ARCRETN") }
+
+// ArchivePrefixes returns the prefixes of new archive data sets (ARCPFX1, ARCPFX2), if
+// known.
+func (m Member) ArchivePrefixes() []string { return archivePrefixes(m.Archive) }
+
+// ArchiveCapacity returns MAXARCH, the number of archive data sets per copy that the BSDS
+// records.
+func (m Member) ArchiveCapacity() Number { return m.Log.Parameters.Number("MAXARCH") }
+
+// Position is an RBA in one member's log. RBAs of different members are not comparable.
+type Position = bsds.RBA
+
+// Log is the report of DISPLAY LOG.
+type Log struct {
+	Known      bool // the status report, CSQJ370I, was read
+	Parameters Parameters
+	Copies     []LogCopy
+	ToOffload  Number // full active logs that are not archived yet
+	Total      Number // active logs of the ring
+	Offload    string // AVAILABLE, BUSY, ALLOCATING ARCHIVE, ...
+	Suspended  Flag   // by SUSPEND QMGR LOG
+	Latest     Position
+	StartedAt  mq.Stamp // time of the last restart
+	StartedRBA Position
+}
+
+// LogCopy is one copy of the current active log.
+type LogCopy struct {
+	Copy    int
+	Full    Number // percent
+	DataSet string // empty if the copy is inactive
+}
+
+// LogUsage is the report of DISPLAY USAGE TYPE(DATASET), which shows the oldest log
+// positions that a member needs.
+type LogUsage struct {
+	Known          bool     // the report, CSQI070I, was read
+	Restart        Position // for a restart as configured (CSQI024I)
+	RestartOffline Position // the same, including offline page sets (CSQI025I)
+	HasOffline     bool     // CSQI025I was printed
+	Unit           LogNeed  // oldest active unit of work
+	PageSets       LogNeed  // recovery of the current page sets; their backups may need older log
+	Structures     LRSNNeed // oldest current backup of any structure of the group
+}
+
+// LogNeed is an RBA and the log data set that holds it.
+type LogNeed struct {
+	From    Position
+	DataSet string
+	Printed bool // the row was present; a zero From means that no log is needed
+}
+
+// LRSNNeed is like LogNeed for an LRSN, which applies to the logs of all members.
+type LRSNNeed struct {
+	From    bsds.LRSN
+	DataSet string
+	Printed bool
+}
+
+// StructureConnection is a member's connection to a structure.
+type StructureConnection struct {
+	Structure, Member string
+	Image             string // the z/OS image (SYSNAME)
+	Status            Status
+	FailedAt          mq.Stamp
+}

@@ -1,0 +1,240 @@
+package zos
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Event is an unsolicited message in a member's SYSLOG or job log.
+type Event struct {
+	Member    string   // from the message's command prefix, or else the owner of the log
+	At        mq.Stamp // local time; zero if not printed
+	ID        string   // such as CSQE217I
+	Structure string   // empty if the message names none
+	Owner     string   // of a shared message data set
+	DataSet   string
+	Values    map[string]string // keyed by upper-case name: RBA, SIZE, REASON, STATUS, PAGES, TOTAL, PERCENT, ...
+	Text      string            // the message after its ID, on one line
+	Line      int
+}
+
+// Number returns the named value as a number.
+func (e Event) Number(name string) Number { return parseNumber(e.Values[name]) }
+
+// Is reports whether the message ID starts with one of the prefixes.
+func (e Event) Is(prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(e.ID, prefix) })
+}
+
+// When formats the time of the message for use in a sentence.
+func (e Event) When() string {
+	if e.At.IsZero() {
+		return "at an unknown time"
+	}
+	return "at " + e.At.String()
+}
+
+var (
+	// eventID matches the messages of interest: those of the coupling facility manager,
+	// log manager, data manager, Db2 manager and restart, and XCF messages about
+	// structures.
+	eventID = regexp.MustCompile(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z])\b[ ]*(.*)$`)
+	// otherID matches the start of any other message.
+	otherID = regexp.MustCompile(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)
+	// connectID ends the first line of a multi-line message. A job log has two
+	// blanks before it, SYSLOG one.
+	connectID = regexp.MustCompile(`(  ?)([0-9]{3})$`)
+
+	// jobLogDay matches the date line that precedes each day's messages in a job log. The
+	// messages themselves have only a time.
+	jobLogDay = regexp.MustCompile(`^-{4} [A-Z]+, +([0-9]{1,2} [A-Z]{3} [0-9]{4}) -{4}`)
+
+	eventStructure = regexp.MustCompile(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
+	eventPair      = regexp.MustCompile(`\b([A-Za-z][A-Za-z0-9]*) ?= ?([^\s,;()]+)`)
+	eventValue     = regexp.MustCompile(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
+	eventDataSet   = regexp.MustCompile(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
+	eventPercent   = regexp.MustCompile(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
+	eventSize      = regexp.MustCompile(`(?i)\bSIZE ([0-9]+) ?MB\b`)
+	pagesBefore    = regexp.MustCompile(`(?i)(-?[0-9]+) PAGES ADDED`)
+	pagesAfter     = regexp.MustCompile(`(?i)\bPAGES ADDED[ :=]*(-?[0-9]+)`)
+	pagesTotal     = regexp.MustCompile(`(?i)\bTOTAL PAGES[ :=]*([0-9]+)|\bTOTAL(?: OF)?[ :=]*([0-9]+)(?: PAGES)?`)
+)
+
+// noStructureName lists the messages in which the word after STRUCTURE is not a name.
+// They concern the administration structure or a whole RECOVER command.
+var noStructureName = []string{"CSQE018", "CSQE019", "CSQE031", "CSQE032", "CSQE036", "CSQE037", "CSQE132", "CSQE133", "CSQE134"}
+
+// eventKey identifies a message. Members on the same z/OS image share a SYSLOG, so a
+// message can be read more than once.
+type eventKey struct {
+	member, id, text string
+	at               time.Time
+}
+
+// readMessages reads the log of each member.
+func (r *reader) readMessages() {
+	var missing []mq.Question
+	var lastErr error
+	seen := map[eventKey]bool{}
+	for _, name := range r.memberNames() {
+		body, err := r.query(mq.Syslog, name, "")
+		if err != nil {
+			lastErr = err
+			missing = append(missing, mq.Question{Language: mq.Syslog, QueueManager: name})
+			continue
+		}
+		inThisLog := map[eventKey]bool{}
+		for _, event := range r.parseEvents(body, name) {
+			key := eventKey{event.Member, event.ID, event.Text, event.At.Time}
+			if !event.At.IsZero() && seen[key] {
+				continue
+			}
+			inThisLog[key] = true
+			r.group.Log = append(r.group.Log, event)
+		}
+		for key := range inThisLog {
+			seen[key] = true
+		}
+	}
+	r.reportUnanswered(finding.NotChecked, "console messages", missing, lastErr)
+}
+
+// firstLine locates the first line of a multi-line message.
+type firstLine struct {
+	event int // index of its event; -1 if the message is not kept
+	line  int
+}
+
+// maxInterleave is how many lines back a connect ID is matched. IDs are reused.
+const maxInterleave = 50
+
+// parseEvents parses a SYSLOG or job log. A continuation line belongs to the message with
+// the same connect ID, or else to the message above it.
+func (r *reader) parseEvents(body []byte, name string) []Event {
+	var events []Event
+	current := -1                    // index of the event being continued
+	firsts := map[string]firstLine{} // by connect ID
+	day := ""                        // date of a job log, with a trailing blank
+	for _, line := range mqsc.ConsoleLines(body) {
+		if match := jobLogDay.FindStringSubmatch(line.Text); match != nil {
+			day, current = "", -1
+			if date, err := time.Parse("2 Jan 2006", match[1]); err == nil {
+				day = date.Format(time.DateOnly) + " "
+			}
+		}
+		if !strings.ContainsAny(line.Stamp, " T") {
+			line.Stamp = day + line.Stamp
+		}
+		if first, ok := firsts[line.Connect]; ok && line.Line-first.line <= maxInterleave {
+			current = first.event
+		}
+		text, id := line.Text, connectID.FindStringSubmatch(line.Text)
+		if len(id) > 1 && id[1] == "  " {
+			text = strings.TrimSuffix(text, id[0])
+		}
+		switch match := eventID.FindStringSubmatch(text); {
+		case match != nil:
+			current = len(events)
+			events = append(events, Event{Member: name, At: parseLogTime(line.Stamp), ID: match[1], Text: match[2], Line: line.Line})
+		case current >= 0 && line.Connect != "":
+			events[current].Text = strings.TrimSuffix(events[current].Text, " "+line.Connect) + " " + line.Text
+		case current >= 0 && line.Further && !otherID.MatchString(line.Text):
+			events[current].Text += " " + line.Text
+		default:
+			current = -1
+		}
+		if id != nil && line.Connect == "" {
+			firsts[id[2]] = firstLine{current, line.Line}
+		}
+	}
+	for i := range events {
+		r.parseEventText(&events[i])
+	}
+	return events
+}
+
+// parseEventText extracts the member, structure, data set and values from a message's
+// text.
+func (r *reader) parseEventText(e *Event) {
+	e.Text = strings.Join(strings.Fields(e.Text), " ")
+	if first, _, _ := strings.Cut(e.Text, " "); r.prefixes[first] != "" {
+		e.Member = r.prefixes[first]
+	}
+	e.Values = map[string]string{}
+	for _, match := range eventPair.FindAllStringSubmatch(e.Text, -1) {
+		e.Values[strings.ToUpper(match[1])] = strings.TrimRight(match[2], ".")
+	}
+	for _, match := range eventValue.FindAllStringSubmatch(e.Text, -1) {
+		e.Values[match[1]] = strings.TrimSpace(match[2])
+	}
+	e.Structure, e.Owner = e.Values["CFSTRUCT"], e.Values["SMDS"]
+	if e.Owner == "" {
+		e.Owner = e.Values["SMDSCONN"]
+	}
+	if match := eventStructure.FindStringSubmatch(e.Text); match != nil && e.Structure == "" && !slices.Contains(noStructureName, e.ID[:len("CSQE132")]) {
+		e.Structure = strings.ToUpper(match[1])
+	}
+	if match := eventDataSet.FindStringSubmatch(e.Text); match != nil {
+		e.DataSet = strings.ToUpper(match[1])
+	} else {
+		e.DataSet = strings.ToUpper(e.Values["DSNAME"])
+	}
+	for name, patterns := range map[string][]*regexp.Regexp{
+		"PERCENT": {eventPercent}, "SIZE": {eventSize}, "PAGES": {pagesAfter, pagesBefore}, "TOTAL": {pagesTotal},
+	} {
+		for _, pattern := range patterns {
+			if match := pattern.FindStringSubmatch(e.Text); match != nil {
+				e.Values[name] = strings.Join(match[1:], "")
+				break
+			}
+		}
+	}
+}
+
+// parseLogTime parses the timestamp of a log line: "26148 02:00:01.10", the same with a
+// four-digit year, or "2026-05-28 02:00:01". It returns zero if there is no date.
+func parseLogTime(text string) mq.Stamp {
+	day, clock, ok := strings.Cut(strings.Replace(text, "T", " ", 1), " ")
+	if !ok {
+		return mq.Stamp{}
+	}
+	if len(day) == 5 {
+		day = "20" + day
+	}
+	if len(day) == 7 && strings.Trim(day, "0123456789") == "" {
+		year, _ := strconv.Atoi(day[:4])
+		number, _ := strconv.Atoi(day[4:])
+		date := time.Date(year, time.January, number, 0, 0, 0, 0, time.UTC)
+		if number < 1 || date.Year() != year {
+			return mq.Stamp{}
+		}
+		day = date.Format(time.DateOnly)
+	}
+	if seconds := len("02:00:01"); len(clock) >= seconds {
+		clock = strings.ReplaceAll(clock[:seconds], ":", ".") + clock[seconds:]
+	}
+	stamp, err := mq.ParseStamp(day + " " + clock)
+	if err != nil {
+		return mq.Stamp{}
+	}
+	return stamp
+}
+
+// EventsOf returns the events with one of the IDs, ignoring the severity letter, in log
+// order.
+func (g *Group) EventsOf(ids ...string) []Event {
+	var result []Event
+	for _, e := range g.Log {
+		if e.Is(ids...) {
+			result = append(result, e)
+		}
+	}
+	return result
+}

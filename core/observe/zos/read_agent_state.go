@@ -1,0 +1,160 @@
+package zos
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+)
+
+// agentRows is like agentTable but returns the rows.
+func (r *reader) agentRows(language mq.Language, name, query string, columns ...string) []mq.Row {
+	if t := r.agentTable(language, name, query, columns...); t != nil {
+		return t.Rows()
+	}
+	return nil
+}
+
+// agentTable queries the agent's own state (notes, holds or history). It returns nil if
+// the response is empty or invalid; the latter adds a finding.
+func (r *reader) agentTable(language mq.Language, name, query string, columns ...string) *mq.Table {
+	body, err := r.query(language, name, query)
+	if err == nil && len(bytes.TrimSpace(body)) == 0 {
+		return nil
+	}
+	var t *mq.Table
+	if err == nil {
+		t, err = mq.ReadTable(body)
+	}
+	if err == nil {
+		if missing := t.Missing(columns...); len(missing) > 0 {
+			err = fmt.Errorf("the columns %s are missing", strings.Join(missing, ", "))
+		}
+	}
+	if err != nil {
+		r.addFinding(finding.FactsUnreadable, "%s %s: %s: %v", language, name, truncateQuery(query), err)
+		return nil
+	}
+	return t
+}
+
+// readNotes reads the notes on the group and its members.
+func (r *reader) readNotes() {
+	for _, name := range r.groupAndMembers(r.memberNames()) {
+		for _, row := range r.agentRows(mq.Note, name, observe.NotesQuestion, "ID", "AT", "KIND") {
+			at, err := time.Parse(time.RFC3339Nano, row.Text("AT"))
+			if err != nil {
+				r.addFinding(finding.FactsUnreadable, "note on %s, line %d: %q is not a time with a UTC offset", name, row.Line, row.Text("AT"))
+				continue
+			}
+			n := Note{
+				On: name, ID: row.Text("ID"), Kind: strings.ToLower(row.Text("KIND")), At: at,
+				Segment: strings.ToUpper(row.Text("SEGMENT")), Position: strings.ToUpper(row.Text("POSITION")),
+				Text: row.Text("TEXT"), Line: row.Line,
+			}
+			if n.Of(r.target.Name) {
+				r.group.Notes = append(r.group.Notes, n)
+			}
+		}
+	}
+}
+
+// readHolds reads the unexpired holds on the group and its members.
+func (r *reader) readHolds() {
+	for _, name := range r.groupAndMembers(r.memberNames()) {
+		for _, row := range r.agentRows(mq.HoldOn, name, observe.HoldsQuestion, "ID", "UNTIL", "SEGMENT", "REASON") {
+			h := Hold{
+				On: name, ID: row.Text("ID"), Segment: strings.ToUpper(row.Text("SEGMENT")), Reason: row.Text("REASON"), Line: row.Line,
+			}
+			if text := row.Text("UNTIL"); text != "" {
+				until, err := time.Parse(time.RFC3339Nano, text)
+				if err != nil {
+					r.addFinding(finding.FactsUnreadable, "hold %s on %s: UNTIL %q is not a time with a UTC offset", h.ID, name, text) // the hold stays active
+				}
+				h.Until = until
+			}
+			if h.Until.IsZero() || r.observed.IsZero() || r.observed.Before(h.Until) {
+				r.group.Holds = append(r.group.Holds, h)
+			}
+		}
+	}
+}
+
+// Sample kinds for z/OS (column KIND of HISTORY). Column LIBRARY holds the structure,
+// SEGMENT the owner of the data set, and POSITION the value.
+const (
+	UsedBlocks    = "smds-used"      // data blocks that hold messages
+	TotalBlocks   = "smds-total"     // data blocks
+	AllocatedSize = "smds-allocated" // bytes, from the catalog
+	ExtentCount   = "smds-extents"
+	StructureUsed = "structure-used" // percent
+	BackupSize    = "backup-size"    // MB
+)
+
+// ReadSamples returns an unordered sequence of the selected history samples. Each
+// iteration runs the query again. A transcript ignores the selection and returns all
+// samples. Problems are added to g.Open.
+func (g *Group) ReadSamples(ctx context.Context, querier mq.Asker, selections ...mq.Selection) iter.Seq[Sample] {
+	return func(yield func(Sample) bool) {
+		if len(selections) == 0 {
+			return
+		}
+		r := newReader(ctx, querier, mq.Target{Name: g.Name})
+		r.group.Open = g.Open
+		r.samples(mq.SamplesQuestion(selections...))(yield)
+		g.Open = r.group.Open
+	}
+}
+
+// readHistory reads the group's whole history, which can have millions of rows.
+func (r *reader) readHistory() {
+	r.group.History = slices.SortedStableFunc(r.samples(observe.SegmentsQuestion), func(a, b Sample) int { return a.At.Compare(b.At) })
+}
+
+// samples runs a HISTORY query and returns its rows.
+func (r *reader) samples(query string) iter.Seq[Sample] {
+	t := r.agentTable(mq.History, r.target.Name, query, "AT", "KIND", "SEGMENT")
+	return func(yield func(Sample) bool) {
+		if t == nil {
+			return
+		}
+		var at time.Time
+		atText := "" // source of at; the rows of one run share their time
+		for line, cells := range t.Cells("AT", "KIND", "LIBRARY", "SEGMENT", "POSITION") {
+			if cells[0] != atText || atText == "" {
+				var err error
+				if at, err = time.Parse(time.RFC3339Nano, cells[0]); err != nil {
+					r.addFinding(finding.FactsUnreadable, "history, line %d: %q is not a time with a UTC offset", line, cells[0])
+					atText = ""
+					continue
+				}
+				atText = cells[0]
+			}
+			if !yield(Sample{
+				At: at, Kind: r.intern(strings.ToLower(cells[1])), Structure: r.intern(strings.ToUpper(cells[2])),
+				Owner: r.intern(strings.ToUpper(cells[3])), Value: parseNumber(cells[4]),
+			}) {
+				return
+			}
+		}
+	}
+}
+
+// Series returns the samples of one kind for a structure or one of its data sets, oldest
+// first.
+func (g *Group) Series(kind, structure, owner string) []Sample {
+	var result []Sample
+	for _, s := range g.History {
+		if s.Kind == kind && s.Structure == structure && s.Owner == owner && s.Value.Known {
+			result = append(result, s)
+		}
+	}
+	return result
+}

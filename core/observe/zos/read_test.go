@@ -1,0 +1,307 @@
+package zos_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/core/transcript"
+)
+
+// readGroup reads the only target of a transcript.
+func readGroup(tb testing.TB, text []byte, wanted zos.Wanted) zos.Group {
+	tb.Helper()
+	script, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	targets := script.Targets()
+	if len(targets) != 1 {
+		tb.Fatalf("targets %v", targets)
+	}
+	g, err := zos.Read(tb.Context(), script.Player(), targets[0], wanted)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return g
+}
+
+// compareOptions compare observed data, ignoring line numbers.
+var compareOptions = []cmp.Option{
+	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }),
+	cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
+	cmp.Comparer(func(a, b mq.Stamp) bool { return a.Equal(b.Time) }),
+	cmpopts.IgnoreFields(bsds.Log{}, "Line"),
+	cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"),
+	cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
+	cmpopts.IgnoreFields(zos.BackupRow{}, "Line"),
+	cmpopts.IgnoreFields(zos.Note{}, "Line"),
+	cmpopts.IgnoreFields(zos.Hold{}, "Line"),
+	cmpopts.IgnoreFields(zos.Event{}, "Line"),
+	cmpopts.EquateEmpty(),
+}
+
+// A group written as a transcript must read back unchanged in every layout.
+func TestRoundTrip(t *testing.T) {
+	for _, layout := range zostest.Layouts() {
+		t.Run(string(layout), func(t *testing.T) {
+			want := zostest.Group(zostest.Size{Members: 3, Structures: 3, Days: 1, Archives: 4})
+			zostest.NotePageSets(&want, 2)
+			want.Holds = []zos.Hold{{On: "QMA1", ID: "7", Segment: "MQ.QMA1.ARC1.A0000002", Reason: "case 4711", Until: want.Observed.Add(time.Hour)}, {On: "QMBK", ID: "8", Reason: "audit"}}
+			got := readGroup(t, zostest.Transcript(want, layout), zos.Everything&^zos.Allocations)
+			if layout == zostest.ByMember {
+				for i := range want.Members {
+					want.Members[i].CommandServer = zos.Unsaid // this layout does not use CMDSCOPE
+				}
+			}
+			if diff := cmp.Diff(want, got, compareOptions...); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
+
+// groupTranscript returns a transcript of group QSG1 with members QMA1, QMA2 and QMBK.
+func groupTranscript(blocks string) []byte {
+	return []byte(">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MEMBER QMA2 QSG1 active\n" +
+		">>> MEMBER QMBK QSG1 active\n" + blocks)
+}
+
+func rba(t *testing.T, text string) bsds.RBA {
+	t.Helper()
+	a, err := bsds.ParseRBA(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+// A published DISPLAY CFSTATUS TYPE(BACKUP) response must parse in every layout: one or
+// many attributes per line, 12- or 16-digit RBAs, connect IDs, and console or SYSLOG
+// decoration.
+func TestBackupStatusLayouts(t *testing.T) {
+	attributes := []string{
+		"CFSTATUS(APLC4)", "TYPE(BACKUP)", "STATUS(ACTIVE)", "QMNAME(M60A)", "BKUPTIME(15.56.15)", "BKUPDATE(2005-06-01)", "BKUPSIZE(3)",
+		"BKUPSRBA(000000529193)", "BKUPERBA(00000089C1E1)", "LOGS( M60A )", "FAILTIME( )", "FAILDATE( )",
+	}
+	head := "CSQM201I M60A CSQMDRTC DIS CFSTATUS DETAILS"
+	tail := "END CFSTATUS DETAILS\nCSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"
+	lines := strings.Join(attributes, "\n") + "\n"
+	continuation := strings.Builder{}
+	for _, line := range strings.Split(strings.TrimSuffix(lines+"END CFSTATUS DETAILS", "\n"), "\n") {
+		continuation.WriteString("D                                         284 00000090  " + line + "\n")
+	}
+	log := "N 4000000 SYSA     2005152 16:00:01.10 STC00123 00000090  "
+	tests := map[string]string{
+		"console":         "CSQM293I M60A CSQMDRTC 1 CFSTATUS FOUND MATCHING REQUEST CRITERIA\n" + head + " 284\n" + lines + tail,
+		"command server":  "CSQN205I   COUNT=      16, RETURN=00000000, REASON=00000000\n" + head + "\n" + lines + tail,
+		"one line":        strings.Join(attributes, " ") + "\n",
+		"with its head":   head + " " + strings.Join(attributes, " ") + "\n" + tail,
+		"two columns":     head + "\n" + strings.ReplaceAll(lines, ")\nB", ")   B") + tail,
+		"log":             log + head + " 284\n" + continuation.String() + log + "CSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n",
+		"highlighted":     "*" + head + "\n" + lines + tail,
+		"a value wrapped": head + "\n" + strings.Replace(lines, "BKUPSRBA(0000", "BKUPSRBA(\n  0000", 1) + tail,
+		"wide":            head + "\n" + strings.NewReplacer("(00000052", "(000000000052", "(00000089", "(000000000089").Replace(lines) + tail,
+		"all types":       head + "\nCFSTATUS(APLC4)\nTYPE(SUMMARY)\nSTATUS(FAILED)\nEND CFSTATUS DETAILS\n" + head + "\n" + lines + tail,
+		"carriage return": strings.ReplaceAll(head+"\n"+lines+tail, "\n", "\r\n"),
+	}
+	for name, body := range tests {
+		t.Run(name, func(t *testing.T) {
+			g := readGroup(t, []byte(">>> QSG QSG6 zos\n>>> MEMBER M60A QSG6 active\n>>> MQSC M60A: DISPLAY CFSTATUS(*) TYPE(BACKUP)\n"+body), zos.Backups)
+			s, ok := g.Structure("APLC4")
+			if !ok {
+				t.Fatalf("no structure; %v", g.Open)
+			}
+			end, err := mq.ParseStamp("2005-06-01 15.56.15")
+			if err != nil {
+				t.Fatal(err)
+			}
+			start, erba := rba(t, "000000529193"), rba(t, "00000089C1E1")
+			if name == "wide" {
+				start, erba = start.Wide(), erba.Wide()
+			}
+			want := zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", EndedAt: end, SizeMB: zos.Of(3), Start: start, End: erba, Logs: []string{"M60A"}}
+			if diff := cmp.Diff(want, s.Backup, compareOptions...); diff != "" {
+				t.Error(diff)
+			}
+			if s.Status != "" {
+				t.Errorf("status %s, but TYPE(SUMMARY) was not queried", s.Status)
+			}
+			if size := s.Backup.End.Value() - s.Backup.Start.Value(); size != 0x37304E || size>>20 != 3 {
+				t.Errorf("the image has %X bytes", size)
+			}
+		})
+	}
+}
+
+func TestRecoverable(t *testing.T) {
+	g := readGroup(t, groupTranscript(`>>> MQSC QSG1: DISPLAY CFSTRUCT
+CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS
+CFSTRUCT(APPSTR1) CFLEVEL(5) RECOVER(YES)
+END CFSTRUCT DETAILS
+CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS
+CFSTRUCT(APPSTR2) CFLEVEL(5) RECOVER(NO)
+END CFSTRUCT DETAILS
+CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS
+CFSTRUCT(APPSTR3) CFLEVEL(2) RECOVER(YES)
+END CFSTRUCT DETAILS
+CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS
+CFSTRUCT(APPSTR4) RECOVER(YES)
+END CFSTRUCT DETAILS
+CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS
+CFSTRUCT(CSQSYSAPPL) CFLEVEL(3) RECOVER(YES)
+END CFSTRUCT DETAILS
+`), zos.Structures)
+	want := map[string][2]bool{"APPSTR1": {true, true}, "APPSTR2": {false, true}, "APPSTR3": {false, true}, "APPSTR4": {false, false}, "CSQSYSAPPL": {true, true}}
+	got := map[string][2]bool{}
+	for _, s := range g.Structures {
+		recoverable, known := s.Recoverable()
+		got[s.Name] = [2]bool{recoverable, known}
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+	if recoverable, known := g.Admin.Recoverable(); recoverable || !known {
+		t.Error("CSQ_ADMIN can be backed up")
+	}
+}
+
+// A negative "lowest free" must parse both in the manual's layout and with compressed
+// spacing.
+func TestNegativeLowestFree(t *testing.T) {
+	head := "CSQE285I !QMA1 SMDS buffer usage ...\nApplication  Block  --------- Buffers ---------  Reads  Lowest  Wait\n" +
+		"structure     size  Total In use  Saved   Empty  saved    free  rate\n"
+	for name, row := range map[string]string{
+		"squeezed": "_APPSTR1   256K   100   0   1   99   0%   -12   3%\n",
+		"aligned":  "_APPSTR1      256K    100      0      1      99     0%     -12    3%\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) RECOVER(YES) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n"+
+				head+row+"End of SMDS buffer usage report\n"), zos.DataSets)
+			d, ok := g.DataSet("APPSTR1", "QMA1")
+			if !ok {
+				t.Fatalf("no data set; %v", g.Open)
+			}
+			want := zos.BufferUsage{
+				Known: true, BlockBytes: zos.Of(256 << 10), Total: zos.Of(100), InUse: zos.Of(0), Saved: zos.Of(1), Empty: zos.Of(99), ReadsSaved: zos.Of(0),
+				LowestFree: zos.Of(-12), WaitRate: zos.Of(3),
+			}
+			if diff := cmp.Diff(want, d.Buffers); diff != "" {
+				t.Error(diff)
+			}
+		})
+	}
+}
+
+// Every member reports all three data sets. They must be counted once each.
+func TestDataSetsAreDeduplicated(t *testing.T) {
+	var body strings.Builder
+	for _, viewer := range []string{"QMA1", "QMA2", "QMBK"} {
+		body.WriteString("CSQN121I !QMA1 CSQNRQST 'DISPLAY SMDS' command responses from " + viewer + "\n")
+		for _, owner := range []string{"QMA1", "QMA2", "QMBK"} {
+			body.WriteString("CSQM201I !" + viewer + " CSQMDRTC DIS SMDS DETAILS\nSMDS(" + owner + ")\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)\nEND SMDS DETAILS\n")
+		}
+	}
+	body.WriteString(">>> MQSC QMA1: DISPLAY SMDS(QMA2) CFSTRUCT(APPSTR1)\nSMDS(QMA2) CFSTRUCT(APPSTR1) DSBUFS(DEFAULT)\n")
+	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS) DSGROUP('MQP.*.SMDS') DSBUFS(100) DSEXPAND(YES)\n"+
+		">>> MQSC QSG1: DISPLAY SMDS\n"+body.String()), zos.DataSets)
+	var names []string
+	for _, d := range g.DataSets {
+		names = append(names, d.Structure+"/"+d.Owner+" "+d.Name)
+	}
+	want := []string{"APPSTR1/QMA1 MQP.QMA1.SMDS", "APPSTR1/QMA2 MQP.QMA2.SMDS", "APPSTR1/QMBK MQP.QMBK.SMDS"}
+	if diff := cmp.Diff(want, names); diff != "" {
+		t.Error(diff)
+	}
+	s, _ := g.Structure("APPSTR1")
+	if got := s.Buffers(g.DataSets[0]); got != zos.Of(100) || s.Expands(g.DataSets[0]) != zos.Yes {
+		t.Errorf("DEFAULT is %v, %v", got, s.Expands(g.DataSets[0]))
+	}
+}
+
+// A reply is dropped unless its member is named, has a known prefix or was queried
+// directly.
+func TestReplyAttribution(t *testing.T) {
+	report := func(prefix string) string {
+		return "CSQE280I " + prefix + "SMDS usage ...\nApplication  Offloaded  Total  Total data  Used data  Used\n" +
+			"structure     messages  blocks     blocks     blocks  part\n_APPSTR1          1523     200        198        150   75%\nEnd of SMDS usage report\n"
+	}
+	definition := ">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n"
+	for name, test := range map[string]struct{ blocks, want string }{
+		"named":              {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\nCSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from QMA2\n" + report(""), "QMA2"},
+		"named, in capitals": {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + strings.ToUpper("CSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from QMA2\n"+report("")), "QMA2"},
+		"by prefix":          {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report("+QMBK "), "QMBK"},
+		"no name or prefix":  {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report(""), ""},
+		"unknown prefix":     {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report("!QMXX "), ""},
+		"queried directly":   {">>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n" + report(""), "QMA1"},
+		"queried directly, with an unknown prefix": {">>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n" + report("CSQ7 "), "QMA1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := readGroup(t, groupTranscript(definition+test.blocks), zos.DataSets)
+			owners := ""
+			for _, d := range g.DataSets {
+				if d.Usage.Known {
+					owners += d.Owner
+				}
+			}
+			if owners != test.want {
+				t.Errorf("owners %q, want %q", owners, test.want)
+			}
+		})
+	}
+}
+
+// A member that does not respond has no command server, so it cannot take a backup.
+func TestCommandServer(t *testing.T) {
+	log := func(m string) string {
+		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY LOG' command responses from " + m + "\nCSQJ322I !" + m + " DISPLAY LOG report ...\nMAXARCH     500\nEnd of LOG report\n"
+	}
+	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)\nCSQN137I !QMA1 CSQNDISP 'DISPLAY LOG' accepted for CMDSCOPE(*), sent to 3\n"+log("QMA1")+log("QMA2")), zos.Logs)
+	got := map[string]zos.Flag{}
+	for _, m := range g.Members {
+		got[m.Name] = m.CommandServer
+	}
+	if diff := cmp.Diff(map[string]zos.Flag{"QMA1": zos.Yes, "QMA2": zos.Yes, "QMBK": zos.No}, got); diff != "" {
+		t.Error(diff)
+	}
+	if !hasFinding(g, finding.NotChecked, "MQSC QMBK: DISPLAY LOG") {
+		t.Errorf("no finding about the missing response from QMBK: %v", g.Open)
+	}
+}
+
+func hasFinding(g zos.Group, code finding.Code, text string) bool {
+	for _, f := range g.Open {
+		if f.Code == code && strings.Contains(f.Text, text) {
+			return true
+		}
+	}
+	return false
+}
+
+// Missing responses must leave the data unknown, not 0 or NO.
+func TestNoResponses(t *testing.T) {
+	g := readGroup(t, groupTranscript(""), zos.Everything)
+	if len(g.Structures)+len(g.DataSets)+len(g.Log)+len(g.Repository) > 0 || len(g.Members) != 3 {
+		t.Errorf("%+v", g)
+	}
+	for _, m := range g.Members {
+		if diff := cmp.Diff(zos.Member{Name: m.Name, Status: zos.MemberUnknown}, m, compareOptions...); diff != "" {
+			t.Error(diff)
+		}
+	}
+	for _, query := range []string{"MQSC QSG1: DISPLAY GROUP", "MQSC QSG1: DISPLAY CFSTRUCT(*) ALL", "MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"} {
+		if !hasFinding(g, finding.NotAnswered, query) {
+			t.Errorf("no finding about the missing response to %s", query)
+		}
+	}
+}

@@ -1,0 +1,193 @@
+package zos
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// Structures that every group has. The administration structure cannot be backed up; the
+// system structure is backed up like an application structure.
+const (
+	AdminStructure  = "CSQ_ADMIN"
+	SystemStructure = "CSQSYSAPPL"
+)
+
+// minRecoverableLevel is the lowest CFLEVEL that supports RECOVER(YES).
+const minRecoverableLevel = 3
+
+// Structure is a coupling facility structure of the group.
+type Structure struct {
+	Name string
+
+	Defined Definition
+	Status  Status // CFSTATUS TYPE(SUMMARY)
+	Type    string // APPL or ADMIN
+
+	SizeMaxKB   Number
+	SizeUsed    Number // percent
+	EntriesMax  Number
+	EntriesUsed Number
+	OffloadUse  string // NONE, SMDS, DB2, BOTH
+	FailedAt    mq.Stamp
+
+	Backup      Backup
+	Connections []StructureConnection
+}
+
+// Recoverable reports whether the structure can be backed up: it has RECOVER(YES) and
+// CFLEVEL 3 or higher, and is not the administration structure. known is false if the
+// definition is incomplete.
+func (s Structure) Recoverable() (recoverable, known bool) {
+	switch level := s.Defined.Level; {
+	case s.Name == AdminStructure, s.Defined.Recover == No, level.Known && level.Value < minRecoverableLevel:
+		return false, true
+	case s.Defined.Recover == Yes && level.Known:
+		return true, true
+	default:
+		return false, false
+	}
+}
+
+// Offloads reports whether the definition or status shows that the structure uses shared
+// message data sets.
+func (s Structure) Offloads() bool {
+	return s.Defined.DSGroup != "" || s.Defined.Offload == "SMDS" || s.OffloadUse == "SMDS" || s.OffloadUse == "BOTH"
+}
+
+// Definition is a structure's definition, from DISPLAY CFSTRUCT.
+type Definition struct {
+	Known    bool // the definition was reported
+	Level    Number
+	Recover  Flag
+	Recauto  Flag
+	Conlos   string // ASQMGR, TERMINATE, TOLERATE
+	Offload  string // SMDS, DB2, NONE
+	Rules    [3]OffloadRule
+	DSGroup  string // generic name of the data sets, * for the owner
+	DSBlock  Number // bytes
+	DSBufs   Number
+	DSExpand Flag
+}
+
+// OffloadRule is one of OFFLD1SZ/TH to OFFLD3SZ/TH: once the structure is Threshold
+// percent full, messages of at least Size bytes are offloaded. A size of 64 KB or a
+// threshold of 100 disables the rule.
+type OffloadRule struct{ Size, Threshold Number }
+
+// Backup describes the last successful backup, from DISPLAY CFSTATUS TYPE(BACKUP). A
+// failed backup leaves these values unchanged. A backup is identified by QueueManager,
+// Start and End, never by EndedAt.
+type Backup struct {
+	Known        bool // the status was reported
+	Status       Status
+	QueueManager string   // member that took the backup; Start and End refer to its log
+	EndedAt      mq.Stamp // local, to the second
+	SizeMB       Number   // rounded down; 0 means less than 1 MB
+	Start, End   Position
+	Logs         []string // members whose logs a recovery reads
+	FailedAt     mq.Stamp
+}
+
+// Taken reports whether the structure has ever been backed up.
+func (b Backup) Taken() bool {
+	return b.Known && b.Status != None && b.QueueManager != "" && b.End.Known() && !b.End.Zero()
+}
+
+// Same reports whether two observations describe the same backup.
+func (b Backup) Same(other Backup) bool {
+	return b.QueueManager == other.QueueManager && b.Start == other.Start && b.End == other.End
+}
+
+// Needs reports whether a recovery from the backup reads a member's log.
+func (b Backup) Needs(member string) bool {
+	return member == b.QueueManager || slices.Contains(b.Logs, member)
+}
+
+// DataSet is the shared message data set of one structure that one member owns.
+type DataSet struct {
+	Structure, Owner string
+
+	// Name is the structure's DSGROUP with the owner's name substituted. It is empty if
+	// unknown.
+	Name     string
+	DSBufs   Number // unknown means DEFAULT, the structure's value
+	DSExpand Flag   // unknown means DEFAULT, the structure's value
+	Status   Status
+	Access   string // ENABLED, SUSPENDED, DISABLED
+
+	Usage   SpaceUsage
+	Buffers BufferUsage
+
+	Connections []DataSetConnection // from the members that responded
+
+	Catalog       *idcams.Cluster // nil if unknown or not catalogued
+	NotCatalogued bool            // the catalog reported that it has no such entry
+}
+
+// Buffers returns the effective DSBUFS of a data set.
+func (s Structure) Buffers(d DataSet) Number {
+	if d.DSBufs.Known {
+		return d.DSBufs
+	}
+	return s.Defined.DSBufs
+}
+
+// Expands returns the effective DSEXPAND of a data set.
+func (s Structure) Expands(d DataSet) Flag {
+	if d.DSExpand != Unsaid {
+		return d.DSExpand
+	}
+	return s.Defined.DSExpand
+}
+
+// SpaceUsage is the owner's row of CSQE280I (DISPLAY USAGE TYPE(SMDS)).
+type SpaceUsage struct {
+	Known    bool
+	Messages Number // offloaded messages
+	Total    Number // logical blocks, including the space map
+	Data     Number // logical blocks, excluding the space map
+	Used     Number // blocks that hold messages
+	Part     Number // percentage used
+}
+
+// BufferUsage is the owner's row of CSQE285I. It covers the current statistics interval.
+type BufferUsage struct {
+	Known      bool
+	BlockBytes Number
+	Total      Number
+	InUse      Number
+	Saved      Number // free buffers whose data can be reused
+	Empty      Number
+	ReadsSaved Number // percent
+	LowestFree Number // if negative, the number of requests that waited for a buffer
+	WaitRate   Number // percent
+}
+
+// DataSetConnection is a member's connection to a data set (DISPLAY SMDSCONN). Each
+// member reports only its own connections.
+type DataSetConnection struct {
+	// the connected member
+	Viewer    string
+	OpenMode  string // NONE, READONLY, UPDATE, RECOVERY
+	Status    string // CLOSED, OPEN, ALLOCFAIL, ...
+	Available string // NORMAL, ERROR, STOPPED
+	Expansion string // NORMAL, FAILED, MAXIMUM
+}
+
+// dataSetName substitutes the owner for the single asterisk in a DSGROUP name (see DEFINE
+// CFSTRUCT). It returns "" if that is not possible.
+func dataSetName(group, owner string) string {
+	if strings.Count(group, "*") != 1 || owner == "" {
+		return ""
+	}
+	return strings.Replace(group, "*", owner, 1)
+}
+
+// IsUnusable reports whether messages cannot be read or written through the connection. A
+// CLOSED connection is usable: it is opened on demand.
+func (c DataSetConnection) Useless /*rename:Useless:IsUnusable*/ () bool {
+	return strings.HasSuffix(c.Status, "FAIL") || c.Status == "NOTENABLED" || c.Available == "ERROR" || c.Available == "STOPPED"
+}

@@ -1,0 +1,134 @@
+package zos
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/format/mqsc"
+)
+
+// objectCountPattern matches the number and type of objects in CSQM293I.
+var objectCountPattern = regexp.MustCompile(`(?i)(?:^|[ ])([0-9]+) +([A-Z]+)\b`)
+
+// mustBeComplete reports whether a truncated response to a query is an error. DISPLAY
+// CONN is exempt; readApplications checks it.
+func mustBeComplete(query string) bool {
+	fields := strings.Fields(strings.ToUpper(query))
+	return len(fields) < 2 || !strings.HasPrefix(fields[1], "CONN")
+}
+
+// incompleteReason returns why a response is incomplete, or "" if there is no sign of
+// that. A response may cover several members or queries, so the announced counts are
+// summed by object type.
+func incompleteReason(replies *mqsc.Answered) string {
+	announced, shown := map[string]int{}, map[string]int{}
+	for _, reply := range replies.Replies {
+		for _, message := range reply.Messages {
+			switch {
+			case message.Is("CSQM298"):
+				return "the console output was truncated (" + message.ID + ")"
+			case !message.Is("CSQM293"):
+				continue
+			}
+			n, kind, ok := parseObjectCount(message)
+			if !ok {
+				return message.ID + " has no object count"
+			}
+			announced[kind] += n
+		}
+		for _, o := range reply.Objects {
+			if !isCommandEcho(o) {
+				shown[strings.ToUpper(o.Attributes[0].Name)]++
+			}
+		}
+	}
+	return countMismatch(announced, shown)
+}
+
+// parseObjectCount parses CSQM293I. It uses the last match, because a command prefix can
+// look like a count.
+func parseObjectCount(message mqsc.Message) (n int, kind string, ok bool) {
+	all := objectCountPattern.FindAllStringSubmatch(message.Text, -1)
+	if len(all) == 0 {
+		return 0, "", false
+	}
+	match := all[len(all)-1]
+	n, err := strconv.Atoi(match[1])
+	return n, strings.ToUpper(match[2]), err == nil
+}
+
+// isCommandEcho reports whether an object is really a command echoed on the console.
+func isCommandEcho(o mqsc.Object) bool {
+	return len(o.Attributes) == 0 || strings.Contains(o.Attributes[0].Value, "*")
+}
+
+// countMismatch describes the object types whose count differs from the announced one.
+// Types without an announcement are skipped, because some layouts lack CSQM293I.
+func countMismatch(announced, shown map[string]int) string {
+	var all []string
+	for kind, n := range announced {
+		if shown[kind] != n {
+			all = append(all, fmt.Sprintf("expected %d %s objects, got %d", n, kind, shown[kind]))
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, "; ")
+}
+
+// firstOccurrence reports whether name is new, and records its value. A response from
+// several members may repeat an object; a different value adds a finding.
+func firstOccurrence[T any](r *reader, seen map[string]T, query, name string, value T) bool {
+	previous, duplicate := seen[name]
+	if !duplicate {
+		seen[name] = value
+		return true
+	}
+	if !reflect.DeepEqual(previous, value) {
+		r.addFinding(finding.FactsUnreadable, "%s: %s is reported twice with different values", query, name)
+	}
+	return false
+}
+
+// checkDuplicateAttributes reports an object with two values for one attribute, which
+// happens if the lines between two objects were lost.
+func (r *reader) checkDuplicateAttributes(query string, response mqsc.Answer) {
+	for _, o := range response.Objects {
+		if isCommandEcho(o) {
+			continue
+		}
+		for _, a := range o.Attributes {
+			if first, _ := o.Get(a.Name); first != a.Value {
+				r.addFinding(finding.FactsUnreadable, "%s: %s of %s is reported twice with different values", query, a.Name, o.Attributes[0].Value)
+			}
+		}
+	}
+}
+
+// checkListingConsistent reports a data set that is both listed and not found, which
+// happens if listings from different times were concatenated.
+func (r *reader) checkListingConsistent(queueManager string, listing idcams.Listing) {
+	missing := slices.Sorted(slices.Values(listing.Missing))
+	for _, entry := range listing.NonVSAM {
+		if _, both := slices.BinarySearch(missing, entry.Name); both {
+			r.addFinding(finding.FactsUnreadable, "IDCAMS %s: %s is both listed and reported as not found (IDC3012I)", queueManager, entry.Name)
+			return
+		}
+	}
+}
+
+// checkReportsComplete warns about reports that lack their last line. The rows that are
+// present are still used. CSQI070I is stricter: see parseUsageRows.
+func (r *reader) checkReportsComplete(name, command string, response mqsc.Answer) {
+	for _, m := range response.Messages {
+		hasEndLine := slices.ContainsFunc([]string{"CSQE280", "CSQE285", "CSQJ322", "CSQ5102"}, m.Is)
+		if hasEndLine && !m.Ended() || m.Is("CSQJ370") && m.LogStatus().Total == "" {
+			r.addFinding(finding.ReportIncomplete, "%s: %s: report %s lacks its last line, so rows may be missing", name, command, m.ID)
+		}
+	}
+}

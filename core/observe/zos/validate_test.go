@@ -1,0 +1,215 @@
+package zos_test
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/transcript"
+)
+
+const (
+	structureOne = "CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS\nCFSTRUCT(APPSTR1)\nCFLEVEL(5)\nRECOVER(YES)\nEND CFSTRUCT DETAILS\n"
+	structureTwo = "CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS\nCFSTRUCT(APPSTR2)\nCFLEVEL(5)\nRECOVER(YES)\nEND CFSTRUCT DETAILS\n"
+	normal       = "CSQ9022I !QMA1 CSQMDRTC ' DIS' NORMAL COMPLETION\n"
+	abnormal     = "CSQ9023E !QMA1 CSQMDRTC ' DIS' ABNORMAL COMPLETION\n"
+)
+
+// countMessage returns the CSQM293I that announces n objects.
+func countMessage(n, kind string) string {
+	return "CSQM293I !QMA1 CSQMDRTC " + n + " " + kind + " FOUND MATCHING REQUEST CRITERIA\n"
+}
+
+// cfStatus returns one object of a DISPLAY CFSTATUS response.
+func cfStatus(kind, attributes string) string {
+	return "CSQM201I !QMA1 CSQMDRTC DIS CFSTATUS DETAILS\nCFSTATUS(APPSTR1)\nTYPE(" + kind + ")\n" + attributes + "\nEND CFSTATUS DETAILS\n"
+}
+
+// invalidResponseText returns the texts of the findings about invalid responses.
+func invalidResponseText(g zos.Group) string {
+	var all []string
+	for _, f := range g.Open {
+		if f.Code == finding.FactsUnreadable {
+			all = append(all, f.Text)
+		}
+	}
+	return strings.Join(all, "\n")
+}
+
+// A truncated, failed or inconsistent response must cause a finding, even if part of it
+// is usable.
+func TestIncompleteResponses(t *testing.T) {
+	const (
+		structs = ">>> MQSC QSG1: DISPLAY CFSTRUCT\n"
+		summary = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(SUMMARY)\n"
+		backups = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"
+		anyType = ">>> MQSC QSG1: DISPLAY CFSTATUS\n"
+		rows    = ">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nQSGNAME,STRUCTURE,QMGRNAME,BKUPSRBA,BKUPERBA\nQSG1,APPSTR1,QMBK,000000001000,000000002000\n"
+		taken   = "STATUS(ACTIVE)\nQMNAME(QMBK)\nBKUPSRBA(000000001000)\nBKUPERBA(000000002000)\nLOGS(QMBK)"
+		twice   = "is reported twice with different values"
+	)
+	sent := func(reply string) string {
+		return ">>> MQSC QSG1: DISPLAY SMDSCONN\n" + reply
+	}
+	conn := "CSQM201I !QMA1 CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nSTATUS(OPEN)\nEND SMDSCONN DETAILS\n"
+	offloaded := structs + "CFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n"
+	from := func(m string) string {
+		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY SMDSCONN' command responses from " + m + "\n"
+	}
+	for name, test := range map[string]struct {
+		blocks string
+		wanted zos.Wanted
+		want   string // empty if no finding is expected
+	}{
+		"complete":                {structs + countMessage("2", "CFSTRUCT") + structureOne + structureTwo + normal, zos.Structures, ""},
+		"no count":                {structs + structureOne + structureTwo, zos.Structures, ""},
+		"one is missing":          {structs + countMessage("2", "CFSTRUCT") + structureOne + normal, zos.Structures, "MQSC QSG1: DISPLAY CFSTRUCT(*) ALL: the response is incomplete: expected 2 CFSTRUCT objects, got 1"},
+		"one too many":            {structs + countMessage("1", "CFSTRUCT") + structureOne + structureTwo + normal, zos.Structures, "expected 1 CFSTRUCT objects, got 2"},
+		"all are missing":         {structs + countMessage("2", "CFSTRUCT"), zos.Structures, "got 0"},
+		"the count is cut":        {structs + "CSQM293I !QMA1 CSQMDRTC\n", zos.Structures, "has no object count"},
+		"the console's limit":     {structs + structureOne + "CSQM298I !QMA1 CSQMDRTC TOTAL MESSAGE LENGTH ALLOWED FOR CONSOLE EXCEEDED\n", zos.Structures, "the console output was truncated (CSQM298I)"},
+		"command failed":          {structs + structureOne + abnormal, zos.Structures, "DISPLAY CFSTRUCT(*) ALL ended abnormally"},
+		"bad return code":         {structs + "CSQN205I   COUNT=       7, RETURN=00000008, REASON=FFFFFFFF\n" + structureOne, zos.Structures, "ended abnormally"},
+		"summary failed":          {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)") + abnormal, zos.Structures, "TYPE(SUMMARY) ended abnormally"},
+		"backups failed":          {backups + cfStatus("BACKUP", taken) + abnormal, zos.Backups, "TYPE(BACKUP) ended abnormally"},
+		"a backup is missing":     {backups + countMessage("2", "CFSTATUS") + cfStatus("BACKUP", taken), zos.Backups, "expected 2 CFSTATUS objects, got 1"},
+		"one block for all types": {anyType + countMessage("1", "CFSTATUS") + cfStatus("SUMMARY", "STATUS(ACTIVE)") + countMessage("1", "CFSTATUS") + cfStatus("BACKUP", taken), zos.Structures | zos.Backups, ""},
+
+		"connections of two members": {offloaded + sent(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("1", "SMDSCONN")+conn), zos.DataSets, ""},
+		"a connection is missing":    {offloaded + sent(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("2", "SMDSCONN")+conn), zos.DataSets, "expected 3 SMDSCONN objects, got 2"},
+		"a row of a known structure": {structs + structureOne + rows, zos.Structures | zos.Repository, ""},
+		"a row of an unknown one":    {structs + structureTwo + rows, zos.Structures | zos.Repository, "has rows for APPSTR1, which DISPLAY CFSTRUCT does not show"},
+		"a row without definitions":  {rows, zos.Repository, ""},
+		"the same definition twice":  {structs + structureOne + structureOne, zos.Structures, ""},
+		"two definitions":            {structs + structureOne + strings.Replace(structureOne, "YES", "NO", 1), zos.Structures, "APPSTR1 " + twice},
+		"the same state twice":       {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(4)") + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(5)"), zos.Structures, ""},
+		"two states":                 {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)") + cfStatus("SUMMARY", "STATUS(FAILED)"), zos.Structures, "APPSTR1 " + twice},
+		"two states in one object":   {backups + cfStatus("BACKUP", taken+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + twice},
+		"reply from a non-member":    {offloaded + sent(from("QMZ9")+conn), zos.DataSets, "QMZ9 responded for the group"},
+		"invalid structure name":     {structs + "CFSTRUCT('A) PURGE') CFLEVEL(5)\n", zos.Structures, "is not a valid structure name"},
+		"the same backup twice":      {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", taken), zos.Backups, ""},
+		"two backups":                {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", strings.ReplaceAll(taken, "00002000", "00003000")), zos.Backups, "APPSTR1 " + twice},
+		"two backups, one truncated": {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", strings.ReplaceAll(taken, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + twice},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := invalidResponseText(readGroup(t, groupTranscript(groupReport+test.blocks), test.wanted))
+			if test.want == "" && got != "" || !strings.Contains(got, test.want) {
+				t.Errorf("findings %q, want %q", got, test.want)
+			}
+		})
+	}
+}
+
+const groupReport = ">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I !QMA1 Queue managers in group QSG1\nNAME NUM PREFIX   STATUS     VER  DB2  CONNECTION\n---- --- -------- ---------- ---- ---- ----------\n" +
+	"QMA1   1 !QMA1    ACTIVE      940 DB2P ACTIVE\nQMA2   2 !QMA2    ACTIVE      940 DB2P ACTIVE\nQMBK   3 !QMBK    ACTIVE      940 DB2P ACTIVE\nEnd of queue managers report\n"
+
+// A DISPLAY USAGE report is used only if it is complete and consistent. In a complete
+// report, an absent row means that no log is needed.
+func TestIncompleteUsageReport(t *testing.T) {
+	const (
+		head       = "CSQI070I !QMA1 Data set usage ...\nData set                               RBA/LRSN          DSName\n"
+		unit       = "Log, oldest with active unit of work   000000056000      MQP.QMA1.LOGCOPY1.DS01\n"
+		pages      = "Log, oldest for page set recovery      000000052000      MQP.QMA1.LOGCOPY1.DS01\n"
+		structures = "Log, oldest for CF structure recovery  B7133C7222C5      MQP.QMA1.LOGCOPY1.DS02\n"
+		end        = "End of data set report\n"
+		restart    = "CSQI024I !QMA1 CSQIDUSE Restart RBA for system as configured=000000050000\n"
+		offline    = "CSQI025I !QMA1 CSQIDUSE Restart RBA including offline page sets=00000004A000\n"
+		whole      = head + unit + pages + structures + end + restart + offline
+	)
+	from := func(m, reply string) string {
+		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from " + m + "\n" + strings.ReplaceAll(reply, "!QMA1", "!"+m)
+	}
+	// set returns a reply set from the command server with a return code.
+	set := func(m, code, reply string) string {
+		return "CSQN205I   COUNT=       9, RETURN=" + code + ", REASON=00000000\n" + from(m, reply)
+	}
+	for name, test := range map[string]struct {
+		reply string // of QMA1
+		known bool
+		want  string
+	}{
+		"complete":                 {whole + normal, true, ""},
+		"nothing active":           {strings.Replace(whole, unit, "", 1), true, ""},
+		"reworded row":             {strings.Replace(whole, "unit of work", "UR", 1), false, "a row that is not known"},
+		"wrapped row label":        {strings.Replace(whole, "unit of work", "unit\n of work", 1), false, "a row that is not known"},
+		"unknown row":              {strings.Replace(whole, end, "Log, shunted  000000041000\n"+end, 1), false, "a row that is not known"},
+		"rows of page sets":        {strings.Replace(whole, unit, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unit, 1), true, ""},
+		"truncated report":         {head + unit, false, "report CSQI070I is truncated"},
+		"no end line":              {strings.Replace(whole, end, "", 1), false, "report CSQI070I is truncated"},
+		"failed":                   {whole + abnormal, false, "the command failed"},
+		"the same twice":           {whole + whole, true, ""},
+		"the same row twice":       {strings.Replace(whole, unit, unit+unit, 1), true, ""},
+		"two replies":              {whole + strings.Replace(whole, "000000052000", "000000053000", 1), false, "CSQI070I is reported twice with different values"},
+		"one with, one without":    {whole + strings.Replace(whole, unit, "", 1), false, "CSQI070I is reported twice with different values"},
+		"two restarts":             {whole + strings.Replace(restart, "50000", "60000", 1), false, "CSQI024I is reported twice with different values"},
+		"two with offline sets":    {whole + strings.Replace(offline, "4A000", "60000", 1), false, "CSQI025I is reported twice with different values"},
+		"two units of work":        {strings.Replace(whole, unit, unit+strings.Replace(unit, "56000", "57000", 1), 1), false, "unit of work is reported twice with different values"},
+		"repeated row without RBA": {strings.Replace(whole, unit, unit+"Log, oldest with active unit of work\n", 1), false, "unit of work is reported twice with different values"},
+	} {
+		for route, response := range map[string]string{
+			"direct":        ">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n" + test.reply,
+			"with others":   ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA2", whole) + from("QMA1", test.reply),
+			"before others": ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA1", test.reply) + from("QMA2", whole),
+			"in sets":       ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + set("QMA1", "00000000", test.reply) + set("QMA2", "00000000", whole),
+		} {
+			t.Run(name+" "+route, func(t *testing.T) {
+				checkUsage(t, readGroup(t, groupTranscript(groupReport+response), zos.Usage), test.known, test.want, route != "direct")
+			})
+		}
+	}
+	t.Run("codes of a set", func(t *testing.T) {
+		g := readGroup(t, groupTranscript(groupReport+">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n"+set("QMA1", "0000000C", whole)+set("QMA2", "00000000", whole)), zos.Usage)
+		checkUsage(t, g, false, "MQSC QMA1: DISPLAY USAGE TYPE(DATASET): the command failed", true)
+	})
+}
+
+// checkUsage checks the usage of QMA1, and that a reply from QMA2 is used regardless.
+func checkUsage(t *testing.T, g zos.Group, known bool, want string, hasQMA2 bool) {
+	t.Helper()
+	m, _ := g.Member("QMA1")
+	if m.Usage.Known != known || m.Usage.Restart.Known() != known {
+		t.Errorf("QMA1: usage %+v", m.Usage)
+	}
+	if got := invalidResponseText(g); want == "" && got != "" || !strings.Contains(got, want) {
+		t.Errorf("findings %q, want %q", got, want)
+	}
+	if m, _ := g.Member("QMA2"); m.Usage.Known != hasQMA2 {
+		t.Errorf("QMA2: usage %+v", m.Usage)
+	}
+}
+
+// conditionCode matches the IDCAMS condition code (IDC0001I, IDC0002I).
+var conditionCode = regexp.MustCompile(`(IDC000[12]I [A-Z ,]*CODE WAS )[0-9]+`)
+
+// A listing that ends with a code above 4 may be incomplete. It must cause a finding, and
+// unlisted data sets must not count as uncatalogued.
+func TestListingWithCode12(t *testing.T) {
+	text, err := os.ReadFile("../../../examples/qsg1.mqt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	failed := conditionCode.ReplaceAllString(string(text), "${1}12")
+	parsed, err := transcript.Parse("t", bytes.NewReader([]byte(failed)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g, err := zos.Read(t.Context(), parsed.Player(), parsed.Targets()[0], zos.Archives|zos.BSDS|zos.ArchiveCatalog)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.ContainsFunc(g.Open, func(f finding.Finding) bool {
+		return f.Code == finding.FactsUnreadable && strings.Contains(f.Text, "code 12")
+	}) {
+		t.Errorf("findings %v", g.Open)
+	}
+	for _, m := range g.Members {
+		if len(m.Searched) > 0 {
+			t.Errorf("%s: prefixes %v count as fully listed", m.Name, m.Searched)
+		}
+	}
+}
