@@ -166,9 +166,9 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 	const rejected, accepted = "mark-missing", "points-from-error-log"
 	runErrorLogCases(t, []extentCase{
 		{"the text is too long to be read", base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same), "", rejected},
-		{"its older file can't be read", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
-		{"the JSON can't be read", base.with(errorLog, text).failing(jsonLog, "Permission denied"), "", rejected},
-		{"the older JSON can't be read", both(same).failing(secondJSON, "Permission denied"), "", rejected},
+		{"its older file is unreadable", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
+		{"the JSON is unreadable", base.with(errorLog, text).failing(jsonLog, "Permission denied"), "", rejected},
+		{"the older JSON is unreadable", both(same).failing(secondJSON, "Permission denied"), "", rejected},
 		{"both say the same", both(same), defaultDeleted, accepted},
 		{"the JSON is stale", both(stale), defaultDeleted, accepted},
 		{"the JSON has another extent at the same time", both(jsonPair(markTime, "S0000110.LOG", "S0000104.LOG")), "", rejected},
@@ -198,8 +198,8 @@ func TestErrorLogFallback(t *testing.T) {
 		{"not authorised by another queue manager", failing("Starting MQSC for queue manager QM2.\nAMQ8135E: Not authorized.\n"), "", rejected},
 		{"unsupported by another queue manager", failing("Starting MQSC for queue manager QM2.\nAMQ8405I: Syntax error detected at or near end of command segment below:-\n"), "", rejected},
 		{"another queue manager answers", failing(`queue manager "QM2" answered, not QM1`), "", rejected},
-		{"not in English", failing("the answer is not in English, and its words can't be trusted"), "", rejected},
-		{"truncated", failing("the answer is not whole: the count of the commands at its end is missing"), "", rejected},
+		{"not in English", failing("cannot parse the response: it is not in English"), "", rejected},
+		{"truncated", failing("the response is incomplete: the final command count is missing"), "", rejected},
 		{"killed", failing("exit code 137"), "", rejected},
 		{"program not found", failing("mqhk collector: no such command"), "", rejected},
 		{"AMQ8135E inside another error", failing("exit code 71\nsee AMQ8135E\n"), "", rejected},

@@ -105,8 +105,8 @@ func TestApplications(t *testing.T) {
 			if diff := cmp.Diff(test.want, m.Applications); diff != "" {
 				t.Error(diff)
 			}
-			const question = "DISPLAY CONN(*) WHERE(APPLTYPE NE SYSTEM) TYPE(CONN) APPLTYPE APPLTAG CHANNEL"
-			if len(queries) == 0 || queries[0] != "QSG1: "+question+" CMDSCOPE(QMBK)" || slices.Contains(queries, "QMA1: "+question) {
+			const query = "DISPLAY CONN(*) WHERE(APPLTYPE NE SYSTEM) TYPE(CONN) APPLTYPE APPLTAG CHANNEL"
+			if len(queries) == 0 || queries[0] != "QSG1: "+query+" CMDSCOPE(QMBK)" || slices.Contains(queries, "QMA1: "+query) {
 				t.Errorf("queries %q", queries)
 			}
 			for _, f := range g.Open {

@@ -12,11 +12,11 @@ import (
 // inconsistent report is rejected, because a missing row would mean that no log is
 // needed.
 func (r *reader) readUsage() {
-	const question = "DISPLAY USAGE TYPE(DATASET)"
-	for name, reply := range r.queryEach("oldest required log positions", question) {
+	const query = "DISPLAY USAGE TYPE(DATASET)"
+	for name, reply := range r.queryEach("oldest required log positions", query) {
 		usage, err := parseUsage(reply)
 		if err != nil {
-			r.addFinding(finding.FactsUnreadable, "MQSC %s: %s: %v", name, question, err)
+			r.addFinding(finding.FactsUnreadable, "MQSC %s: %s: %v", name, query, err)
 			continue
 		}
 		r.members[name].Usage = usage

@@ -119,7 +119,7 @@ func TestIncompleteUsageReport(t *testing.T) {
 		end        = "End of data set report\n"
 		restart    = "CSQI024I !QMA1 CSQIDUSE Restart RBA for system as configured=000000050000\n"
 		offline    = "CSQI025I !QMA1 CSQIDUSE Restart RBA including offline page sets=00000004A000\n"
-		whole      = head + unit + pages + structures + end + restart + offline
+		complete   = head + unit + pages + structures + end + restart + offline
 	)
 	from := func(m, reply string) string {
 		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from " + m + "\n" + strings.ReplaceAll(reply, "!QMA1", "!"+m)
@@ -133,29 +133,29 @@ func TestIncompleteUsageReport(t *testing.T) {
 		known bool
 		want  string
 	}{
-		"complete":                 {whole + normal, true, ""},
-		"nothing active":           {strings.Replace(whole, unit, "", 1), true, ""},
-		"reworded row":             {strings.Replace(whole, "unit of work", "UR", 1), false, "a row that is not known"},
-		"wrapped row label":        {strings.Replace(whole, "unit of work", "unit\n of work", 1), false, "a row that is not known"},
-		"unknown row":              {strings.Replace(whole, end, "Log, shunted  000000041000\n"+end, 1), false, "a row that is not known"},
-		"rows of page sets":        {strings.Replace(whole, unit, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unit, 1), true, ""},
+		"complete":                 {complete + normal, true, ""},
+		"nothing active":           {strings.Replace(complete, unit, "", 1), true, ""},
+		"reworded row":             {strings.Replace(complete, "unit of work", "UR", 1), false, "a row that is not known"},
+		"wrapped row label":        {strings.Replace(complete, "unit of work", "unit\n of work", 1), false, "a row that is not known"},
+		"unknown row":              {strings.Replace(complete, end, "Log, shunted  000000041000\n"+end, 1), false, "a row that is not known"},
+		"rows of page sets":        {strings.Replace(complete, unit, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unit, 1), true, ""},
 		"truncated report":         {head + unit, false, "report CSQI070I is truncated"},
-		"no end line":              {strings.Replace(whole, end, "", 1), false, "report CSQI070I is truncated"},
-		"failed":                   {whole + abnormal, false, "the command failed"},
-		"the same twice":           {whole + whole, true, ""},
-		"the same row twice":       {strings.Replace(whole, unit, unit+unit, 1), true, ""},
-		"two replies":              {whole + strings.Replace(whole, "000000052000", "000000053000", 1), false, "CSQI070I is reported twice with different values"},
-		"one with, one without":    {whole + strings.Replace(whole, unit, "", 1), false, "CSQI070I is reported twice with different values"},
-		"two restarts":             {whole + strings.Replace(restart, "50000", "60000", 1), false, "CSQI024I is reported twice with different values"},
-		"two with offline sets":    {whole + strings.Replace(offline, "4A000", "60000", 1), false, "CSQI025I is reported twice with different values"},
-		"two units of work":        {strings.Replace(whole, unit, unit+strings.Replace(unit, "56000", "57000", 1), 1), false, "unit of work is reported twice with different values"},
-		"repeated row without RBA": {strings.Replace(whole, unit, unit+"Log, oldest with active unit of work\n", 1), false, "unit of work is reported twice with different values"},
+		"no end line":              {strings.Replace(complete, end, "", 1), false, "report CSQI070I is truncated"},
+		"failed":                   {complete + abnormal, false, "the command failed"},
+		"the same twice":           {complete + complete, true, ""},
+		"the same row twice":       {strings.Replace(complete, unit, unit+unit, 1), true, ""},
+		"two replies":              {complete + strings.Replace(complete, "000000052000", "000000053000", 1), false, "CSQI070I is reported twice with different values"},
+		"one with, one without":    {complete + strings.Replace(complete, unit, "", 1), false, "CSQI070I is reported twice with different values"},
+		"two restarts":             {complete + strings.Replace(restart, "50000", "60000", 1), false, "CSQI024I is reported twice with different values"},
+		"two with offline sets":    {complete + strings.Replace(offline, "4A000", "60000", 1), false, "CSQI025I is reported twice with different values"},
+		"two units of work":        {strings.Replace(complete, unit, unit+strings.Replace(unit, "56000", "57000", 1), 1), false, "unit of work is reported twice with different values"},
+		"repeated row without RBA": {strings.Replace(complete, unit, unit+"Log, oldest with active unit of work\n", 1), false, "unit of work is reported twice with different values"},
 	} {
 		for route, response := range map[string]string{
 			"direct":        ">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n" + test.reply,
-			"with others":   ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA2", whole) + from("QMA1", test.reply),
-			"before others": ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA1", test.reply) + from("QMA2", whole),
-			"in sets":       ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + set("QMA1", "00000000", test.reply) + set("QMA2", "00000000", whole),
+			"with others":   ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA2", complete) + from("QMA1", test.reply),
+			"before others": ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA1", test.reply) + from("QMA2", complete),
+			"in sets":       ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + set("QMA1", "00000000", test.reply) + set("QMA2", "00000000", complete),
 		} {
 			t.Run(name+" "+route, func(t *testing.T) {
 				checkUsage(t, readGroup(t, groupTranscript(groupReport+response), zos.Usage), test.known, test.want, route != "direct")
@@ -163,7 +163,7 @@ func TestIncompleteUsageReport(t *testing.T) {
 		}
 	}
 	t.Run("codes of a set", func(t *testing.T) {
-		g := readGroup(t, groupTranscript(groupReport+">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n"+set("QMA1", "0000000C", whole)+set("QMA2", "00000000", whole)), zos.Usage)
+		g := readGroup(t, groupTranscript(groupReport+">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n"+set("QMA1", "0000000C", complete)+set("QMA2", "00000000", complete)), zos.Usage)
 		checkUsage(t, g, false, "MQSC QMA1: DISPLAY USAGE TYPE(DATASET): the command failed", true)
 	})
 }
