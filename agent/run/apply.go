@@ -49,8 +49,15 @@ type applier struct {
 }
 
 func (r *runner) newApplier(j job) *applier {
-	return &applier{runner: r, job: j, shared: &targetState{}, results: map[string]plugins.Result{}, unresolved: map[string]string{},
-		actionIndex: map[string]int{}, verifiedAt: map[recovery.SegmentID]time.Time{}, deleted: map[recovery.SegmentID]int64{}, fingerprints: map[recovery.SegmentID]string{}}
+	return &applier{
+		runner: r, job: j, shared: &targetState{},
+		results:      map[string]plugins.Result{},
+		unresolved:   map[string]string{},
+		actionIndex:  map[string]int{},
+		verifiedAt:   map[recovery.SegmentID]time.Time{},
+		deleted:      map[recovery.SegmentID]int64{},
+		fingerprints: map[recovery.SegmentID]string{},
+	}
 }
 
 // applyJob plans a task on a target and performs the actions that the deletion guard
@@ -94,8 +101,8 @@ func (a *applier) apply(ctx context.Context) (t record.Target, err error) {
 		return record.Target{}, err
 	}
 	defer a.Env().ReleaseLease(ctx, a.lease, Applied)
-	ctx, end := a.lease.Context(ctx)
-	defer end()
+	ctx, stop := a.lease.Context(ctx)
+	defer stop()
 	if a.pluginInfo, err = a.runner.plugin(a.job.task.Plugin); err != nil {
 		return record.Target{}, err
 	}
@@ -123,7 +130,7 @@ func (a *applier) openWriter(ctx context.Context) error {
 	}
 	writer, err := a.Gate.Writer(ctx, a.job.target, a.job.driver())
 	if err != nil {
-		return &operation.ConnectionError{err}
+		return &operation.ConnectionError{Err: err}
 	}
 	a.writer, a.clock = writer, connect.ClockOf(writer)
 	return nil

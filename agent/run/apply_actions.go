@@ -45,7 +45,7 @@ func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
 			}
 		}
 	}
-	a.skipRemaining(pending, "what it waits for was not done")
+	a.skipRemaining(pending, "its dependencies did not run")
 	return nil
 }
 
@@ -121,8 +121,8 @@ func (a *applier) performDependents(ctx context.Context, remaining []plugins.Act
 func (a *applier) isReady(action plugins.Action) (ready bool, why string) {
 	ready = true
 	for _, id := range action.After {
-		switch result, ended := a.results[id]; {
-		case !ended:
+		switch result, hasResult := a.results[id]; {
+		case !hasResult:
 			ready = false
 		case result.State != plugins.Done:
 			return false, fmt.Sprintf("it depends on %s, whose outcome is %s", id, result.State)
@@ -218,8 +218,8 @@ func (a *applier) logResult(log func(string, ...any), action plugins.Action, sta
 // skipRemaining marks the actions that have no result yet as skipped.
 func (a *applier) skipRemaining(actions []plugins.Action, why string) {
 	a.skipAll(slices.DeleteFunc(slices.Clone(actions), func(action plugins.Action) bool {
-		_, ended := a.results[action.ID]
-		return ended
+		_, hasResult := a.results[action.ID]
+		return hasResult
 	}), "not attempted: "+why)
 }
 

@@ -32,9 +32,9 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if err := a.lease.Check(ctx); err != nil {
 		return failed("not saved: %v", err)
 	}
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
 	defer cancel()
-	content, err := a.writer.Save(step, action.Segment, a.Stores[action.Store])
+	content, err := a.writer.Save(stepCtx, action.Segment, a.Stores[action.Store])
 	if err != nil {
 		return failed("%v", err)
 	}
@@ -46,7 +46,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if content.SaveFile {
 		facts.Form = store.SaveFile
 	}
-	stored, err := backend.Put(step, segment, facts, content)
+	stored, err := backend.Put(stepCtx, segment, facts, content)
 	if err = errors.Join(err, content.Close()); err != nil {
 		return failed("%v", err)
 	}
@@ -153,9 +153,9 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	if remaining <= 0 {
 		return skipped(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
 	}
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Within, deleteTimeout)))
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Within, deleteTimeout)))
 	defer cancel()
-	response, state, err := a.writer.MarkArchived(step, action.Segment)
+	response, state, err := a.writer.MarkArchived(stepCtx, action.Segment)
 	if state != plugins.Done && a.isMarkedNow(ctx, action.Segment) {
 		return resultAlreadyMarked, nil
 	}
@@ -194,11 +194,11 @@ func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
 	if !known {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy, but store %s is not available", a.job.target.Name, id, c.Store)
 	}
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveTimeout)
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveTimeout)
 	defer cancel()
-	err := backend.Verify(step, c)
+	err := backend.Verify(stepCtx, c)
 	if err == nil && a.guard.snapshot.Directory != "" {
-		err = a.Env().CompareWithCopy(step, a.writer, c)
+		err = a.Env().CompareWithCopy(stepCtx, a.writer, c)
 	}
 	if err != nil {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)

@@ -192,9 +192,9 @@ func TestCopyIsVerifiedBeforeDelete(t *testing.T) {
 func TestUnreadableStoreBlocksDelete(t *testing.T) {
 	s := newInterruptedSite(t)
 	before := s.receivers()
-	order := s.options(connect.Apply, "aggressive") // the STORE query still lists the manifests
-	order.Keepers = map[string]store.Store{}
-	rec, err := Run(t.Context(), order)
+	opts := s.options(connect.Apply, "aggressive") // the STORE query still lists the manifests
+	opts.Keepers = map[string]store.Store{}
+	rec, err := Run(t.Context(), opts)
 	s.must(err)
 	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(s.receivers()) != len(before) {
 		t.Errorf("%v, %d of %d left", f, len(s.receivers()), len(before))

@@ -26,8 +26,8 @@ func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugin
 		if err := a.lease.Check(ctx); err != nil {
 			return plugins.Result{State: plugins.Failed, Evidence: "not sent: " + err.Error()}
 		}
-		step, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-		response, state, err := a.writer.Do(step, action.Command)
+		stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+		response, state, err := a.writer.Do(stepCtx, action.Command)
 		cancel()
 		result = a.confirm(ctx, action, plugins.Result{State: state, Evidence: formatEvidence(response, err)}, timeout)
 		if result.State != plugins.Retry || a.wait(ctx, min(result.After, timeout)) != nil {
@@ -66,16 +66,16 @@ func (a *applier) confirm(ctx context.Context, action plugins.Action, result plu
 
 // confirmOnce asks the plugin for the outcome once, restarting it if it has died.
 func (a *applier) confirmOnce(ctx context.Context, action plugins.Action, timeout time.Duration) (plugins.Result, error) {
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	plugin, err := a.runner.plugin(a.job.task.Plugin)
 	if err != nil {
 		return plugins.Result{}, err
 	}
-	result, err := a.callConfirm(step, plugin, action)
-	if step.Err() == nil && pluginDied(err) {
-		if restarted, ok := a.restartPlugin(step, plugin, a.job.task.Plugin); ok { // confirming is read-only, so it is safe to repeat
-			return a.callConfirm(step, restarted, action)
+	result, err := a.callConfirm(stepCtx, plugin, action)
+	if stepCtx.Err() == nil && pluginDied(err) {
+		if restarted, ok := a.restartPlugin(stepCtx, plugin, a.job.task.Plugin); ok { // confirming is read-only, so it is safe to repeat
+			return a.callConfirm(stepCtx, restarted, action)
 		}
 	}
 	return result, err
@@ -150,14 +150,14 @@ func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plu
 		return plugins.Result{State: plugins.Failed, Evidence: "the plugin does not perform custom actions"}, nil
 	}
 	timeout := cmp.Or(action.Within, commandTimeout)
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	var result plugins.Result
 	var performErr error
 	var refused []string
-	err = a.Env().Observe(step, a.job.target, func(cache *querycache.Cache) {
+	err = a.Env().Observe(stepCtx, a.job.target, func(cache *querycache.Cache) {
 		view := cache.View()
-		result, performErr = plugin.Perform(step, action, view, a.commandSender(action, view), a.progress(a.job.target))
+		result, performErr = plugin.Perform(stepCtx, action, view, a.commandSender(action, view), a.progress(a.job.target))
 		refused = view.Refusals()
 	})
 	if len(refused) > 0 {

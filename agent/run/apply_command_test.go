@@ -42,9 +42,9 @@ func (c commandPlugin) Describe() plugins.Description {
 	return d
 }
 
-func (c commandPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (c commandPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
 	*c.requests = append(*c.requests, request)
-	plan, err := c.journalAdapter.Plan(ctx, request, asker, progress)
+	plan, err := c.journalAdapter.Plan(ctx, request, querier, progress)
 	if err != nil || request.Round > 1 {
 		return plan, err
 	}

@@ -176,8 +176,8 @@ func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plu
 		return notAdmitted(limit, err), err
 	}
 	segment, _ := a.guard.snapshot.Segment(action.Segment)
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Left(), cmp.Or(action.Within, deleteTimeout)))
-	response, state, err := a.writer.Remove(step, connect.Removal{
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Left(), cmp.Or(action.Within, deleteTimeout)))
+	response, state, err := a.writer.Remove(stepCtx, connect.Removal{
 		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segment), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
 	})
 	cancel()
@@ -194,9 +194,9 @@ func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.R
 	if limit, err := a.admit(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {
 		return notAdmitted(limit, err), err
 	}
-	step, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
+	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Within, archiveTimeout))
 	defer cancel()
-	response, state, err := a.writer.Migrate(step, action.Segment)
+	response, state, err := a.writer.Migrate(stepCtx, action.Segment)
 	if state == plugins.Done {
 		a.guard.countDeleted(action.Segment.QueueManager)
 	}

@@ -110,8 +110,8 @@ type reorderingPlugin struct {
 	arrange func(do plugins.Action, deletes []plugins.Action) []plugins.Action
 }
 
-func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	plan, err := p.commandPlugin.Plan(ctx, request, asker, progress)
+func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.commandPlugin.Plan(ctx, request, querier, progress)
 	if err == nil {
 		plan.Actions = p.arrange(plan.Actions[0], plan.Actions[2:])
 	}
@@ -175,9 +175,9 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 				t.Errorf("a lease of %s, and %s for a delete, %v", lease, time.Until(until), ok)
 			}
 		}
-		order := s.options(connect.Apply, "unsaved")
-		order.Lease = lease
-		if rec, err := Run(t.Context(), order); err != nil || rec.Run.Outcome != Applied || removed == 0 {
+		opts := s.options(connect.Apply, "unsaved")
+		opts.Lease = lease
+		if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Applied || removed == 0 {
 			t.Errorf("%s, %v", rec.Run.Outcome, err)
 		}
 	}

@@ -59,9 +59,9 @@ func guaranteeViolation(p record.Promise, found record.Outlook) string {
 		{"restart", p.Restart, found.Restart}, {"media recovery", p.Rebuild, found.Rebuild},
 		{"restart with a damaged startup object", p.StartUpDamage, found.StartUpDamage},
 	} {
-		promised, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
-		if promised != recovery.ReadinessUnknown && actual > promised {
-			return fmt.Sprintf("%s: the policy guarantees %q, but it is now %q", kind.name, promised, actual)
+		guaranteed, actual := recovery.ParseReadiness(kind.guaranteed), recovery.ParseReadiness(kind.found.Ready)
+		if guaranteed != recovery.ReadinessUnknown && actual > guaranteed {
+			return fmt.Sprintf("%s: the policy guarantees %q, but it is now %q", kind.name, guaranteed, actual)
 		}
 	}
 	return ""
@@ -89,7 +89,7 @@ func (a *applier) reassess(ctx context.Context) {
 	}
 	findings := p.record.Findings
 	for _, f := range t.Findings {
-		if slices.ContainsFunc(p.record.Findings, func(now finding.Finding) bool { return now.Code == f.Code }) {
+		if slices.ContainsFunc(p.record.Findings, func(current finding.Finding) bool { return current.Code == f.Code }) {
 			continue
 		}
 		if f.Severity > finding.Info && f.Code != finding.OutcomeUnknown {

@@ -101,19 +101,19 @@ func TestSnapshotsAreRecorded(t *testing.T) {
 		t.Fatal(err)
 	}
 	if known, err := s.ledger.Known(t.Context(), "ORDERS"); err != nil || known || s.history() != "" {
-		t.Fatalf("a plan that is not recorded is remembered: %v\n%s", err, s.history())
+		t.Fatalf("Plan wrote to the ledger: %v\n%s", err, s.history())
 	}
 	s.run(connect.Plan, "unsaved")
 	planned := s.history()
 	for _, kind := range []string{"restart", "media", "unneeded"} {
 		if !strings.Contains(planned, ","+kind+",") {
-			t.Errorf("of a recorded plan no %s is remembered:\n%s", kind, planned)
+			t.Errorf("the recorded dry run has no %s row:\n%s", kind, planned)
 		}
 	}
 	unneeded := strings.Count(planned, ",unneeded,")
 	rec := s.run(connect.Apply, "unsaved")
 	if left := strings.Count(s.history(), ",unneeded,"); rec.Targets[0].ReadBack.Deleted == 0 || left != unneeded-rec.Targets[0].ReadBack.Deleted {
-		t.Errorf("%d of %d were deleted, and %d are still remembered", rec.Targets[0].ReadBack.Deleted, unneeded, left)
+		t.Errorf("%d of %d were deleted, and %d are still recorded", rec.Targets[0].ReadBack.Deleted, unneeded, left)
 	}
 }
 

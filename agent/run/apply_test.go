@@ -175,8 +175,8 @@ func TestLimitsSpanRounds(t *testing.T) {
 // alwaysReplanPlugin asks for another round in every plan.
 type alwaysReplanPlugin struct{ commandPlugin }
 
-func (p alwaysReplanPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	plan, err := p.commandPlugin.Plan(ctx, request, asker, progress)
+func (p alwaysReplanPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.commandPlugin.Plan(ctx, request, querier, progress)
 	plan.Again = true
 	plan.Actions = append(plan.Actions, plugins.Action{ID: "once more", Kind: plugins.KindAlert, Object: "ORDERS"})
 	return plan, err

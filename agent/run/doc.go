@@ -7,17 +7,17 @@
 // through five stages, and each stage has the files that begin with its name:
 //
 //  1. Observe. The target is queried over a read-only connection. Responses are cached,
-//     so that all plugins and the agent's own snapshot see the same data.
+//     so that all plugins and the agent's own snapshot see the same data. An apply first
+//     takes the target's lease and reconciles the intents that earlier runs left open.
 //  2. Plan. The task's plugin returns verdicts and actions, or the actions come from a
 //     saved plan.
 //  3. Guard. The plan is validated against the task's allow list and the target's scope.
 //     The deletion guard then checks every segment against the agent's snapshot and the
 //     retention constraints of all policies on the target. Any objection blocks the whole
-//     plan. A dry run goes from here to the last stage.
-//  4. Apply. Holding the target's lease, the job reconciles the intents that earlier runs
-//     left open, and then runs the first three stages. It makes an intent durable before
-//     each action, verifies a copy before deleting its segment, and has the guard check
-//     each delete again on a recent snapshot. A final snapshot verifies the result.
+//     plan.
+//  4. Apply, which a dry run skips. An intent is made durable before each action. A copy
+//     is verified before its segment is deleted, and the guard checks each delete again
+//     on a recent snapshot. A final snapshot verifies the result.
 //  5. Record. The verdicts, actions and findings become a [record.Record], from which
 //     reports are made.
 //

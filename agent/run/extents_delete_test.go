@@ -112,7 +112,7 @@ func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 }
 
 // An extent with a different owner is retained, and so are all newer ones.
-func TestExtentOfAnotherOwnerStays(t *testing.T) {
+func TestExtentWithOtherOwnerIsRetained(t *testing.T) {
 	s := newExtentSite(t, restartOldest())
 	s.wrap = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)

@@ -239,7 +239,7 @@ func TestExtentsForDataBackupAreArchived(t *testing.T) {
 			s.checkActions(s.apply("fast-startup"), c.actions)
 			s.checkActions(s.apply("fast-startup"), c.second)
 			for n := 105; n <= 107; n++ { // the queue manager needs none of these
-				s.must(os.RemoveAll(s.path(n))) // those that were reported may have gone already
+				s.must(os.RemoveAll(s.path(n))) // marked extents may be gone already
 			}
 			s.checkActions(s.apply("conservative"), "")
 			s.must(os.RemoveAll(s.storeDir))

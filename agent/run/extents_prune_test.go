@@ -98,7 +98,7 @@ func TestPruneInterrupted(t *testing.T) {
 	s := newArchivedSite(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	ctx, cancel := context.WithCancel(t.Context())
-	order := prune.Options{Env: s.options(connect.Apply, "saved").Env(), Target: s.target}
+	opts := prune.Options{Env: s.options(connect.Apply, "saved").Env(), Target: s.target}
 	queries := 0
 	dial := newFaultyDialer(s.hook.Dialer)
 	dial.beforeQuery = func(n int, _ mq.Question) error {
@@ -108,7 +108,7 @@ func TestPruneInterrupted(t *testing.T) {
 		return nil
 	}
 	s.hook.Dialer = dial
-	if decisions, err := prune.Run(ctx, order); !errors.Is(err, context.Canceled) || len(s.copyChecksums()) != 15 {
+	if decisions, err := prune.Run(ctx, opts); !errors.Is(err, context.Canceled) || len(s.copyChecksums()) != 15 {
 		t.Errorf("%s, %v, after %d queries", formatDecisions(decisions), err, queries)
 	}
 	s.shift.Add(int64(operation.DefaultLeaseDuration))

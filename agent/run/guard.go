@@ -32,17 +32,17 @@ func BindingOf /*rename:BindingOf:ConstraintOf*/ (policy policies.Policy, task p
 	return Binding{Policy: policy.Name, Promise: task.Promise(), Generations: int(max(generations, 0))}
 }
 
-func (b Binding) retention() platform.Retention {
-	return platform.Retention{Promise: b.Promise, Generations: b.Generations}
+func (c Binding) retention() platform.Retention {
+	return platform.Retention{Promise: c.Promise, Generations: c.Generations}
 }
 
 // constraintsFor returns the retention constraints for a job: first its own, then those
 // of the other tasks that delete on its target.
 func (r *runner) constraintsFor(j job) []Binding {
 	all := []Binding{j.constraint()}
-	for _, b := range r.Binds(j.target) {
-		if b != all[0] {
-			all = append(all, b)
+	for _, c := range r.Binds(j.target) {
+		if c != all[0] {
+			all = append(all, c)
 		}
 	}
 	return all
@@ -87,8 +87,8 @@ func newDeletionGuard(target mq.Target, constraints []Binding, planned snapshot.
 func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	guard := func(s platform.Snapshot, limited, migrate bool) recovery.Guard {
 		decisions := make([]recovery.Decision, len(g.constraints))
-		for i, b := range g.constraints {
-			r := b.retention()
+		for i, c := range g.constraints {
+			r := c.retention()
 			r.Migrate = migrate
 			if !limited {
 				r.Promise.MaxDeletes, r.Promise.MaxPercent = 0, 0
@@ -165,13 +165,13 @@ func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 	if !errors.As(err, &refusal) || refusal.Strategy == recovery.NoStrategy {
 		return err
 	}
-	for _, b := range g.constraints {
-		r := b.retention()
+	for _, c := range g.constraints {
+		r := c.retention()
 		r.Migrate = a.Kind == plugins.KindArchive
-		alone := recovery.GuardFor(g.snapshot.Decide(r))
+		single := recovery.GuardFor(g.snapshot.Decide(r))
 		var own *recovery.Refusal
-		if errors.As(alone.AllowOnceSaved(a.Segment, a.Fingerprint), &own) && own.Why == refusal.Why {
-			return fmt.Errorf("policy %s: %w", b.Policy, refusal)
+		if errors.As(single.AllowOnceSaved(a.Segment, a.Fingerprint), &own) && own.Why == refusal.Why {
+			return fmt.Errorf("policy %s: %w", c.Policy, refusal)
 		}
 	}
 	return err
@@ -181,12 +181,12 @@ func (g *deletionGuard) withPolicyName(a plugins.Action, err error) error {
 // "". Limits apply to all rounds of a run together.
 func (g *deletionGuard) limitReached(queueManager string) string {
 	deleted := g.deleted[queueManager]
-	for _, b := range g.constraints {
-		if limit := b.Promise.MaxDeletes; limit > 0 && deleted >= limit {
-			return fmt.Sprintf("policy %s allows deleting at most %s per run", b.Policy, g.target.Platform.Pieces(limit))
+	for _, c := range g.constraints {
+		if limit := c.Promise.MaxDeletes; limit > 0 && deleted >= limit {
+			return fmt.Sprintf("policy %s allows deleting at most %s per run", c.Policy, g.target.Platform.Pieces(limit))
 		}
-		if limit := b.Promise.MaxPercent; limit > 0 && (deleted+1)*100 > limit*g.present[queueManager] {
-			return fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", b.Policy, limit, g.target.Platform.Piece())
+		if limit := c.Promise.MaxPercent; limit > 0 && (deleted+1)*100 > limit*g.present[queueManager] {
+			return fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, limit, g.target.Platform.Piece())
 		}
 	}
 	return ""
@@ -232,7 +232,7 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 	if refused == 0 {
 		return cmp.Or(g.checkOrder(plan), g.checkDualLog(plan))
 	}
-	return stopErrorf(finding.GuardRefused, "%s: the plan would remove %d of %s that must be retained: %v", g.target.Name, refused, g.target.Platform.Pieces(deletes), first)
+	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refused, g.target.Platform.Pieces(deletes), first)
 }
 
 // checkMarkArchived returns an error unless a segment may be marked as archived. It needs

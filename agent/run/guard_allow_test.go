@@ -66,11 +66,11 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 		{mq.CTL, "rcdmqimg -m QM1 -t all '*' ; rm x", ""},
 	} {
 		a := plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "Q", Command: plugins.Command{Language: test.language, QueueManager: "Q", Text: test.text}}
-		described := plugins.Description{Actions: []plugins.Kind{plugins.KindCommand}}
+		description := plugins.Description{Actions: []plugins.Kind{plugins.KindCommand}}
 		validate := func(allow policies.Capabilities) []finding.Finding {
 			j := testJob()
 			j.target.Name, j.task.Allow = "Q", allow
-			return validatePlan(j, described, plugins.Plan{Actions: []plugins.Action{a}}, nil)
+			return validatePlan(j, description, plugins.Plan{Actions: []plugins.Action{a}}, nil)
 		}
 		if test.allow == "" {
 			found := validate(everything)

@@ -202,7 +202,7 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	g := newGroupSite(t, 0)
 	deleted, migrated, untouched := g.archiveLog("QM01", 1, 1), g.archiveLog("QM01", 1, 2), g.archiveLog("QM01", 2, 1)
-	a := newRunner(g.order(connect.Apply, "delete"))
+	a := newRunner(g.options(connect.Apply, "delete"))
 	applier := a.newApplier(a.jobs()[0])
 	before, err := applier.takeSnapshot(t.Context())
 	g.must(err)
@@ -246,7 +246,7 @@ func TestRestartPositionOnZOS(t *testing.T) {
 	if why := snapshot.Discontinuity(at(0x1000, "DS01"), at(0x9000, "A9")); why != "" {
 		t.Errorf("after the ring wrapped: %s", why)
 	}
-	if why := snapshot.Discontinuity(at(0x9000, "DS01"), at(0x1000, "DS01")); !strings.Contains(why, "went back") {
+	if why := snapshot.Discontinuity(at(0x9000, "DS01"), at(0x1000, "DS01")); !strings.Contains(why, "moved backwards") {
 		t.Errorf("after a cold start: %q", why)
 	}
 }

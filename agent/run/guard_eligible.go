@@ -76,14 +76,14 @@ func eligibilityByName(snap snapshot.Snapshot, constraints []Binding, segment st
 // deleting it.
 func eligibility(snap snapshot.Snapshot, constraints []Binding, segment recovery.Segment) (bool, string) {
 	why := ""
-	for _, b := range constraints {
-		decision := snap.Decide(b.retention())
+	for _, c := range constraints {
+		decision := snap.Decide(c.retention())
 		var refusal *recovery.Refusal
 		if errors.As(recovery.GuardFor(decision).Allow(segment.ID, segment.Fingerprint), &refusal) {
 			if refusal.Strategy == recovery.NoStrategy {
 				return false, refusal.Why
 			}
-			return false, fmt.Sprintf("policy %s: %s", b.Policy, refusal.Why)
+			return false, fmt.Sprintf("policy %s: %s", c.Policy, refusal.Why)
 		}
 		why = cmp.Or(why, verdictReason(decision, segment.ID))
 	}

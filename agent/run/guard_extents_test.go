@@ -130,7 +130,7 @@ func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
 
 // An extent whose fingerprint changed after it was checked is not deleted, and neither
 // are newer ones.
-func TestChangedExtentStays(t *testing.T) {
+func TestChangedExtentIsRetained(t *testing.T) {
 	skipProcessesIfShort(t)
 	tests := map[string]func(s *extentSite, file string){
 		"touched": func(s *extentSite, file string) { s.must(os.Chtimes(file, time.Now(), time.Now().Add(-time.Hour))) },

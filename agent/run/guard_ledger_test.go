@@ -92,13 +92,13 @@ func TestRevertedLedgerBlocksDeletion(t *testing.T) {
 func TestConfigChangedDuringRun(t *testing.T) {
 	s := newReadySite(t)
 	before := len(s.receivers())
-	order := s.options(connect.Apply, "unsaved")
+	opts := s.options(connect.Apply, "unsaved")
 	checks := 0
-	order.ConfigChanged = func() bool {
+	opts.ConfigChanged = func() bool {
 		checks++
 		return checks > 1
 	}
-	rec, err := Run(t.Context(), order)
+	rec, err := Run(t.Context(), opts)
 	s.must(err)
 	if after := len(s.receivers()); !hasFinding(rec.Targets[0], finding.ConfigChanged) || after != before {
 		t.Errorf("%d of %d receivers left; findings: %v", after, before, rec.Targets[0].Findings)

@@ -19,7 +19,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// guardPlan checks a plugin's plan against the agent's own snapshot and blocks it if
+// checkPlan checks a plugin's plan against the agent's own snapshot and blocks it if
 // anything is wrong. The snapshot is built from the responses that the plugin received,
 // so no query is sent twice. Dry runs are checked in the same way.
 func (r *runner) checkPlan(ctx context.Context, j job, p *jobPlan, cache *querycache.Cache, refused []finding.Finding) error {
@@ -131,7 +131,7 @@ const maxListedRefusals = 3
 // validatePlan returns findings for forbidden queries and for actions that are malformed
 // or not allowed. Any finding blocks the whole plan, because the plugin is faulty or
 // hostile.
-func validatePlan(j job, described plugins.Description, plan plugins.Plan, refusedQueries []string) []finding.Finding {
+func validatePlan(j job, description plugins.Description, plan plugins.Plan, refusedQueries []string) []finding.Finding {
 	var found []finding.Finding
 	for i, q := range refusedQueries {
 		if i == maxListedRefusals {
@@ -144,7 +144,7 @@ func validatePlan(j job, described plugins.Description, plan plugins.Plan, refus
 	deleted := make(map[recovery.SegmentID]bool)
 	refused := 0
 	for _, a := range plan.Actions {
-		if why := validateAction(j, described, a, earlier, deleted); why != "" {
+		if why := validateAction(j, description, a, earlier, deleted); why != "" {
 			if refused++; refused <= maxListedRefusals {
 				found = append(found, finding.New(finding.ActionRefused, "%s: %s %s: %s", j.target.Name, a.Kind, a.ID, why))
 			}
@@ -180,13 +180,13 @@ func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
 }
 
 // validateAction returns why an action is invalid, or "".
-func validateAction(j job, described plugins.Description, a plugins.Action, earlier map[string]bool, deleted map[recovery.SegmentID]bool) string {
+func validateAction(j job, description plugins.Description, a plugins.Action, earlier map[string]bool, deleted map[recovery.SegmentID]bool) string {
 	switch {
 	case a.ID == "":
 		return "it has no ID"
 	case earlier[a.ID]:
 		return "another action has the same ID"
-	case !slices.Contains(described.Actions, a.Kind):
+	case !slices.Contains(description.Actions, a.Kind):
 		return "the plugin did not declare this kind of action"
 	case a.Within < 0:
 		return "its timeout is negative"
@@ -207,7 +207,7 @@ func validateAction(j job, described plugins.Description, a plugins.Action, earl
 		return validateCommand(j.target, a.Command)
 	case plugins.KindArchive:
 		if a.Store != j.task.Store {
-			return fmt.Sprintf("it saves to store %q, and the task's store is %q", a.Store, j.task.Store)
+			return fmt.Sprintf("it archives to store %q, but the task's store is %q", a.Store, j.task.Store)
 		}
 		return validateSegmentAction(j.target, a)
 	case plugins.KindDelete, plugins.KindMarkArchived:

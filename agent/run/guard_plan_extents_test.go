@@ -17,7 +17,7 @@ import (
 // hostileArchivePlugin is the archive plugin with a function that corrupts its plans.
 type hostileArchivePlugin struct {
 	archiveAdapter
-	corrupt func(plan *plugins.Plan, asker mq.Asker)
+	corrupt func(plan *plugins.Plan, querier mq.Asker)
 }
 
 func (hostileArchivePlugin) Describe() plugins.Description {
@@ -26,10 +26,10 @@ func (hostileArchivePlugin) Describe() plugins.Description {
 	return d
 }
 
-func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	plan, err := p.archiveAdapter.Plan(ctx, request, asker, progress)
+func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.archiveAdapter.Plan(ctx, request, querier, progress)
 	if err == nil {
-		p.corrupt(&plan, asker)
+		p.corrupt(&plan, querier)
 	}
 	return plan, err
 }
@@ -59,7 +59,7 @@ func extentAction(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action
 type badExtentPlan struct {
 	name    string
 	code    finding.Code
-	corrupt func(p *plugins.Plan, asker mq.Asker)
+	corrupt func(p *plugins.Plan, querier mq.Asker)
 }
 
 func addDeletes(numbers ...int) func(*plugins.Plan, mq.Asker) {
@@ -105,7 +105,7 @@ func markInstead(save bool, numbers ...int) func(*plugins.Plan, mq.Asker) {
 
 var badExtentPlans = []badExtentPlan{
 	{"delete of a needed one", finding.GuardRefused, addDeletes(112)},
-	{"delete of all", finding.GuardRefused, func(p *plugins.Plan, asker mq.Asker) {
+	{"delete of all", finding.GuardRefused, func(p *plugins.Plan, querier mq.Asker) {
 		p.Actions = p.Actions[:1]
 		for n := 101; n <= 130; n++ {
 			p.Actions = append(p.Actions, extentAction(p, plugins.KindDelete, n))
@@ -114,11 +114,11 @@ var badExtentPlans = []badExtentPlan{
 	{"delete of the current one", finding.GuardRefused, addDeletes(130)},
 	{"delete of one that is not there", finding.GuardRefused, addDeletes(99)},
 	{"delete past an older one", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) { p.Actions = p.Actions[1:]; p.Actions[0].After = nil }},
-	{"delete after an archive", finding.GuardRefused, func(p *plugins.Plan, asker mq.Asker) {
+	{"delete after an archive", finding.GuardRefused, func(p *plugins.Plan, querier mq.Asker) {
 		save := extentAction(p, plugins.KindArchive, 112)
 		save.Store = "vault"
 		p.Actions = append(p.Actions, save)
-		addDeletes(112)(p, asker)
+		addDeletes(112)(p, querier)
 	}},
 	{"delete of a file for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
 		a := extentAction(p, plugins.KindDelete, 90)
@@ -151,8 +151,8 @@ var badExtentPlans = []badExtentPlan{
 	{"rcdmqimg of another queue manager", finding.ActionRefused, addCommand(mq.CTL, "rcdmqimg -m PAY -t all '*'")},
 	{"rcrmqobj", finding.ActionRefused, addCommand(mq.CTL, "rcrmqobj -m QM1 -t all '*'")},
 	{"dltmqm", finding.ActionRefused, addCommand(mq.CTL, "dltmqm QM1")},
-	{"query that changes the log", finding.QuestionRefused, func(_ *plugins.Plan, asker mq.Asker) {
-		_, _ = asker.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
+	{"query that changes the log", finding.QuestionRefused, func(_ *plugins.Plan, querier mq.Asker) {
+		_, _ = querier.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
 	}},
 }
 

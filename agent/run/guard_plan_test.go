@@ -19,7 +19,7 @@ import (
 // hostilePlugin is the journal plugin with a function that corrupts its plans.
 type hostilePlugin struct {
 	journalAdapter
-	corrupt func(ctx context.Context, plan *plugins.Plan, asker mq.Asker)
+	corrupt func(ctx context.Context, plan *plugins.Plan, querier mq.Asker)
 }
 
 func (p hostilePlugin) Describe() plugins.Description {
@@ -28,10 +28,10 @@ func (p hostilePlugin) Describe() plugins.Description {
 	return d
 }
 
-func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	plan, err := p.journalAdapter.Plan(ctx, request, asker, progress)
+func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.journalAdapter.Plan(ctx, request, querier, progress)
 	if err == nil {
-		p.corrupt(ctx, &plan, asker)
+		p.corrupt(ctx, &plan, querier)
 	}
 	return plan, err
 }
@@ -109,10 +109,10 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 				return a
 			})
 		}},
-		{"query that deletes", finding.QuestionRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, asker mq.Asker) {
+		{"query that deletes", finding.QuestionRefused, "DLTJRNRCV", func(ctx context.Context, p *plugins.Plan, querier mq.Asker) {
 			for _, m := range p.Decision.Managers {
 				for _, s := range m.Inventory.Segments {
-					_, _ = asker.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
+					_, _ = querier.Ask(ctx, mq.Question{Language: mq.CL, QueueManager: "ORDERS", Text: "DLTJRNRCV JRNRCV(" + s.ID.String() + ")"})
 				}
 			}
 		}},
@@ -162,7 +162,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 	// The guard permits a legitimate plan.
 	s.plugin = hostilePlugin{corrupt: func(context.Context, *plugins.Plan, mq.Asker) {}}
 	if rec := s.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("an honest plan: %s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+		t.Errorf("a legitimate plan: %s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
@@ -189,7 +189,7 @@ type badPlan struct {
 	name    string
 	code    finding.Code
 	text    string
-	corrupt func(ctx context.Context, plan *plugins.Plan, asker mq.Asker)
+	corrupt func(ctx context.Context, plan *plugins.Plan, querier mq.Asker)
 }
 
 // harmlessCommand is valid in a well-formed action.
@@ -270,8 +270,8 @@ func TestValidateGroupActions(t *testing.T) {
 	}
 	for label, want := range map[string]string{"QMA1": "", "QSG1": "", "QMX1": `labelled "QMX1"`} {
 		a := plugins.Action{ID: "1", Kind: plugins.KindAlert, QueueManager: label}
-		described := plugins.Description{Actions: []plugins.Kind{plugins.KindAlert}}
-		if got := validateAction(job{target: group}, described, a, nil, nil); (got == "") != (want == "") || !strings.Contains(got, want) {
+		description := plugins.Description{Actions: []plugins.Kind{plugins.KindAlert}}
+		if got := validateAction(job{target: group}, description, a, nil, nil); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("labelled %s: %q", label, got)
 		}
 	}

@@ -131,10 +131,10 @@ func TestRestoreDamaged(t *testing.T) {
 		}
 	}
 
-	order := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Segments: []string{gone[n-2]}}
-	order.Backends = map[string]store.Store{"vault": s.store, "attic": other}
-	order.Stores["attic"] = order.Stores["vault"]
-	list, err = restore.Run(t.Context(), order)
+	opts := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Segments: []string{gone[n-2]}}
+	opts.Backends = map[string]store.Store{"vault": s.store, "attic": other}
+	opts.Stores["attic"] = opts.Stores["vault"]
+	list, err = restore.Run(t.Context(), opts)
 	if err != nil || len(list) != 1 || list[0].State != plugins.Done || list[0].Copy.Store != "attic" {
 		t.Errorf("%+v, %v", list, err)
 	}
@@ -199,8 +199,8 @@ func TestRestoreRequiresLease(t *testing.T) {
 	s.must(lease.Release(t.Context(), "done"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	order := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Needed: true}
-	if _, err := restore.Run(ctx, order); !errors.Is(err, context.Canceled) {
+	opts := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Needed: true}
+	if _, err := restore.Run(ctx, opts); !errors.Is(err, context.Canceled) {
 		t.Errorf("error %v", err)
 	}
 	if len(s.receivers()) != 1 {
@@ -257,8 +257,8 @@ func TestRestoreCleansUpAfterCrash(t *testing.T) {
 
 // An unreadable manifest blocks deletion but not a restore.
 func TestUnreadableManifest(t *testing.T) {
-	s, _, vault := newEmptiedSite(t)
-	s.must(os.WriteFile(filepath.Join(vault, "ORDERS.qm", "QMORDERS.AMQA000777.20200101000000.F2AD45EC8F977025.json"), []byte("{"), 0o600))
+	s, _, storeDir := newEmptiedSite(t)
+	s.must(os.WriteFile(filepath.Join(storeDir, "ORDERS.qm", "QMORDERS.AMQA000777.20200101000000.F2AD45EC8F977025.json"), []byte("{"), 0o600))
 	list, err := s.restore(connect.Apply, true)
 	if err != nil || len(list) == 0 {
 		t.Fatalf("%d restored, %v", len(list), err)
@@ -347,16 +347,16 @@ func (s *testSite) crashAndRestore() {
 func TestLostCopyBlocksDeletion(t *testing.T) {
 	for _, loss := range []string{"the file is gone", "a byte is changed"} {
 		t.Run(loss, func(t *testing.T) {
-			s, gone, vault := newEmptiedSite(t)
+			s, gone, storeDir := newEmptiedSite(t)
 			s.advance(8)
 			s.cl(changeReceiver)
-			file := findCopyFile(t, vault, gone[len(gone)-1])
+			file := findCopyFile(t, storeDir, gone[len(gone)-1])
 			content, err := os.ReadFile(file)
 			s.must(err)
 			if loss == "the file is gone" {
 				s.must(os.Remove(file))
 			} else {
-				corruptCopies(t, filepath.Join(vault, "ORDERS.qm"), gone[len(gone)-1])
+				corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), gone[len(gone)-1])
 				if s.countDamagedCopies() == 0 {
 					t.Fatal("verification did not find the damage")
 				}
@@ -404,10 +404,10 @@ func (s *testSite) countDamagedCopies() (damaged int) {
 }
 
 // findCopyFile returns the path of a receiver's copy.
-func findCopyFile(t *testing.T, vault, name string) string {
+func findCopyFile(t *testing.T, storeDir, name string) string {
 	t.Helper()
 	found := ""
-	err := filepath.WalkDir(vault, func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(storeDir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && strings.Contains(d.Name(), name) && !strings.HasSuffix(d.Name(), ".json") {
 			found = path
 		}

@@ -214,10 +214,10 @@ func TestLostLeaseEndsWait(t *testing.T) {
 		}
 		s.plugin = plugin
 		before := len(s.receivers())
-		order := s.options(connect.Apply, "unsaved")
-		order.Now = time.Now
+		opts := s.options(connect.Apply, "unsaved")
+		opts.Now = time.Now
 		began := time.Now()
-		rec, err := Run(t.Context(), order)
+		rec, err := Run(t.Context(), opts)
 		s.must(err)
 		if took := time.Since(began); took > operation.DefaultLeaseDuration {
 			t.Errorf("it waited for %s", took)
@@ -244,13 +244,13 @@ func TestDeadlineEndsPendingCommand(t *testing.T) {
 				return plugins.Result{State: plugins.Pending, After: after, Evidence: "not yet"}, nil
 			}
 			s.plugin = plugin
-			order := s.options(connect.Apply, "unsaved")
-			order.Now = time.Now
+			opts := s.options(connect.Apply, "unsaved")
+			opts.Now = time.Now
 			const timeout = 10 * time.Minute
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			began := time.Now()
-			rec, err := Run(ctx, order)
+			rec, err := Run(ctx, opts)
 			if !errors.Is(err, context.DeadlineExceeded) {
 				t.Errorf("after %s: %v", after, err)
 			}

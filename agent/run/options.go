@@ -94,9 +94,9 @@ func (j job) info() platform.Info { return j.driver().Info() }
 
 // constraint returns the retention that the job's own task requires.
 func (j job) constraint() Binding {
-	b := BindingOf(j.policy, j.task)
-	b.Promise = j.request.Promise
-	return b
+	c := BindingOf(j.policy, j.task)
+	c.Promise = j.request.Promise
+	return c
 }
 
 // needsSnapshot reports whether the agent observes the log to check these actions.

@@ -25,8 +25,8 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 		return // no need to connect
 	}
 	err := r.Env().Observe(ctx, jobs[0].target, func(cache *querycache.Cache) {
-		forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(l jobGroup) {
-			for _, i := range l {
+		forEachParallel(maxParallelPlugins, r.groupByPlugin(jobs), func(group jobGroup) {
+			for _, i := range group {
 				planned, err := r.planJob(ctx, jobs[i], cache)
 				if err != nil {
 					planned.record = r.failedRecord(jobs[i], err)
@@ -51,7 +51,7 @@ type jobGroup []int
 func (o Order) groupByPlugin(jobs []job) []jobGroup {
 	var all []jobGroup
 	for i, j := range jobs {
-		n := slices.IndexFunc(all, func(l jobGroup) bool { return o.InTurn || jobs[l[0]].task.Plugin == j.task.Plugin })
+		n := slices.IndexFunc(all, func(group jobGroup) bool { return o.InTurn || jobs[group[0]].task.Plugin == j.task.Plugin })
 		if n < 0 {
 			n, all = len(all), append(all, nil)
 		}
@@ -68,8 +68,8 @@ type jobPlan struct {
 	blocked  bool // none of its actions may run
 }
 
-// planWithPlugin lifts expired restore holds and then plans a job, from the saved plan if there
-// is one.
+// planJob lifts the restore holds that are no longer needed and then plans a job, from
+// the saved plan if there is one.
 func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (jobPlan, error) {
 	if j.pluginErr != nil {
 		return jobPlan{}, j.pluginErr

@@ -106,10 +106,10 @@ func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) 
 // worstOutlook returns the worst outlook of several queue managers, separately for each
 // kind of recovery.
 func worstOutlook(all []recovery.Outlook) recovery.Outlook {
-	pick := func(of func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
-		found := of(all[0])
+	pick := func(get func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
+		found := get(all[0])
 		for _, o := range all[1:] {
-			if other := of(o); other.Ready == recovery.ReadinessUnknown || found.Ready != recovery.ReadinessUnknown && other.Ready > found.Ready {
+			if other := get(o); other.Ready == recovery.ReadinessUnknown || found.Ready != recovery.ReadinessUnknown && other.Ready > found.Ready {
 				found = other
 			}
 		}
@@ -143,9 +143,9 @@ type otherPolicy struct {
 
 func (r *runner) otherPolicies(j job, p *jobPlan) []otherPolicy {
 	var list []otherPolicy
-	for _, b := range r.constraintsFor(j)[1:] {
-		other := otherPolicy{b.Policy, make(map[recovery.SegmentID]bool)}
-		for _, manager := range recovery.Decide(p.snapshot.Inventories, b.Promise).Managers {
+	for _, c := range r.constraintsFor(j)[1:] {
+		other := otherPolicy{c.Policy, make(map[recovery.SegmentID]bool)}
+		for _, manager := range recovery.Decide(p.snapshot.Inventories, c.Promise).Managers {
 			for i, v := range manager.Verdicts {
 				other.deletable[manager.Inventory.Segments[i].ID] = v.Kind.Goes()
 			}
@@ -172,7 +172,7 @@ func (r *runner) warnNeedNotMet(j job, p *jobPlan, need *record.Need) {
 		text = fmt.Sprintf("%s: %d bytes were requested, but nothing can be freed: %s", j.target.Name, need.Bytes, strings.TrimPrefix(need.Blocked, "deletion blocked: "))
 	}
 	found := append(slices.Clone(p.record.Findings), finding.New(finding.NeedNotMet, "%s", text))
-	slices.SortStableFunc(found, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
+	slices.SortStableFunc(found, func(a, c finding.Finding) int { return int(c.Severity) - int(a.Severity) })
 	p.record.Findings = found
 }
 

@@ -62,7 +62,7 @@ func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
 			return j.policy.Name == t.Policy && j.task.Name == t.Task && j.target.Name == t.Target && string(j.target.Platform) == t.Platform
 		})
 		if i < 0 {
-			return nil, &planfile.RejectedError{planfile.TargetUnknown, t.String(), "the task or the target is no longer configured"}
+			return nil, &planfile.RejectedError{Reason: planfile.TargetUnknown, Task: t.String(), Why: "the task or the target is no longer configured"}
 		}
 		j := jobs[i]
 		j.saved = &t
@@ -117,7 +117,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	if err != nil {
 		return jobPlan{}, err
 	}
-	current := planfile.State{policies.Digest(j.policy), pluginRecord(j.task.Plugin, plugin), snap.Inventories}
+	current := planfile.State{PolicyDigest: policies.Digest(j.policy), Plugin: pluginRecord(j.task.Plugin, plugin), Inventories: snap.Inventories}
 	if err := r.Kept.Check(r.Now(), *j.saved, current); err != nil {
 		return jobPlan{}, err
 	}
@@ -159,7 +159,10 @@ func (r *runner) rebaseCommands(ctx context.Context, j job, saved []plugins.Acti
 		}
 		at := slices.IndexFunc(fresh.Actions, func(f plugins.Action) bool { return f.Command == a.Command })
 		if at < 0 {
-			return &planfile.RejectedError{planfile.CommandOutdated, j.saved.String(), fmt.Sprintf("the plugin no longer plans %s; make a new plan", a.Command.Text)}
+			return &planfile.RejectedError{
+				Reason: planfile.CommandOutdated, Task: j.saved.String(),
+				Why: fmt.Sprintf("the plugin no longer plans %s; make a new plan", a.Command.Text),
+			}
 		}
 		saved[i].Items = fresh.Actions[at].Items
 	}

@@ -70,9 +70,9 @@ func (s *testSite) savePlan(policy string) planfile.Plan {
 
 func (s *testSite) runSaved(mode connect.Mode, policy string, k planfile.Plan) (record.Record, error) {
 	s.t.Helper()
-	order := s.options(mode, policy)
-	order.Kept = &k
-	return Run(s.t.Context(), order)
+	opts := s.options(mode, policy)
+	opts.Kept = &k
+	return Run(s.t.Context(), opts)
 }
 
 // A saved plan runs once and performs only its own actions, even if more is eligible by
@@ -165,9 +165,9 @@ func (rebuiltPlugin) SHA256() string { return "ff" }
 func TestSavedPlanNeedsAllLeases(t *testing.T) {
 	s := newReadySite(t)
 	both := func(mode connect.Mode) Order {
-		order := s.options(mode, "unsaved")
-		order.Policies = append(order.Policies, s.options(mode, "aggressive").Policies...)
-		return order
+		opts := s.options(mode, "unsaved")
+		opts.Policies = append(opts.Policies, s.options(mode, "aggressive").Policies...)
+		return opts
 	}
 	_, saved, err := PlanToKeep(t.Context(), both(connect.Plan))
 	if err != nil || len(saved.Tasks) != 2 {
@@ -176,18 +176,18 @@ func TestSavedPlanNeedsAllLeases(t *testing.T) {
 	lease, err := s.ledger.Claim(t.Context(), ledger.Firing{Target: "ORDERS", Task: "aggressive/receivers", By: "another", For: time.Hour})
 	s.must(err)
 	before := s.receivers()
-	order := both(connect.Apply)
-	order.Kept = &saved
-	if _, err := Run(t.Context(), order); err == nil || !strings.Contains(err.Error(), "the plan was not applied: aggressive/receivers") {
+	opts := both(connect.Apply)
+	opts.Kept = &saved
+	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "the plan was not applied: aggressive/receivers") {
 		t.Errorf("%v", err)
 	}
 	if taken, err := s.ledger.Taken(t.Context(), saved.ID); err != nil || taken || !slices.Equal(s.receivers(), before) {
 		t.Errorf("taken %v, %v are left of %v: %v", taken, s.receivers(), before, err)
 	}
 	s.must(lease.Release(t.Context(), "done"))
-	order = both(connect.Apply)
-	order.Kept = &saved
-	rec, err := Run(t.Context(), order)
+	opts = both(connect.Apply)
+	opts.Kept = &saved
+	rec, err := Run(t.Context(), opts)
 	if err != nil || len(s.receivers()) == len(before) || len(rec.Run.Skipped) > 0 {
 		t.Errorf("later: %+v, %v", rec.Run, err)
 	}

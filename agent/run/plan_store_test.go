@@ -98,10 +98,10 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 // them.
 func TestExternalStore(t *testing.T) {
 	s := newReadySite(t)
-	external := func(order Order) Order {
-		order.Stores = map[string]connect.Store{"vault": {Kind: "external"}}
-		order.Keepers = map[string]store.Store{"vault": store.NewExternal("vault")}
-		return order
+	external := func(opts Order) Order {
+		opts.Stores = map[string]connect.Store{"vault": {Kind: "external"}}
+		opts.Keepers = map[string]store.Store{"vault": store.NewExternal("vault")}
+		return opts
 	}
 	before := s.receivers()
 	rec, err := Run(t.Context(), external(s.options(connect.Apply, "fast-startup")))

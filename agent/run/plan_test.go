@@ -40,7 +40,7 @@ type fakePlugin struct {
 	barrier    *sync.WaitGroup // if set, Plan waits for it before querying
 }
 
-func (k fakePlugin) Describe() plugins.Description {
+func (p fakePlugin) Describe() plugins.Description {
 	return plugins.Description{Name: "keeper", Version: "1", Actions: []plugins.Kind{plugins.KindDelete}, Schema: schema.Schema{Fields: []schema.Field{{Name: "least", Kind: schema.Int}}}}
 }
 
@@ -60,33 +60,33 @@ func (fakePlugin) Perform(context.Context, plugins.Action, mq.Asker, func(contex
 
 func (fakePlugin) Stop() error { return nil }
 
-func (k fakePlugin) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
-	if k.diagnostic == "" {
+func (p fakePlugin) Check(context.Context, plugins.Request) ([]plugins.Complaint, error) {
+	if p.diagnostic == "" {
 		return nil, nil
 	}
-	return []plugins.Complaint{{Path: "least", Text: k.diagnostic}}, nil
+	return []plugins.Complaint{{Path: "least", Text: p.diagnostic}}, nil
 }
 
-func (k fakePlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	if k.crashes.Add(-1) >= 0 {
+func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	if p.crashes.Add(-1) >= 0 {
 		return plugins.Plan{}, &pluginhost.CrashError{Plugin: "keeper", Call: "Plan", Exit: "signal: killed"}
 	}
 	progress("asking")
-	if k.barrier != nil {
-		k.barrier.Done()
-		k.barrier.Wait()
+	if p.barrier != nil {
+		p.barrier.Done()
+		p.barrier.Wait()
 	}
 	space := mq.Question{Language: mq.UsrSpc, QueueManager: request.Target.Name, Text: "LIB/AMQJRNINF"}
 	var seen []string
 	for range 2 {
-		k.queries.Add(1)
-		answer, err := asker.Ask(ctx, space)
+		p.queries.Add(1)
+		answer, err := querier.Ask(ctx, space)
 		if err != nil {
 			return plugins.Plan{}, err
 		}
 		seen = append(seen, strings.TrimSpace(string(answer.Body)))
 	}
-	if _, err := asker.Ask(ctx, mq.Question{Language: mq.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*mq.NotAnswered)) {
+	if _, err := querier.Ask(ctx, mq.Question{Language: mq.SQL, QueueManager: request.Target.Name, Text: "QSYS2.JOURNAL_INFO"}); !errors.As(err, new(*mq.NotAnswered)) {
 		return plugins.Plan{}, fmt.Errorf("want an unanswered query, got %w", err)
 	}
 	inventory := recovery.Inventory{QueueManager: request.Target.Name, Segments: []recovery.Segment{
@@ -111,12 +111,12 @@ type fakeStarter struct {
 	fails  bool
 }
 
-func (k fakeStarter) Start(context.Context, string) (Plugin, error) {
-	k.starts.Add(1)
-	if k.fails {
+func (starter fakeStarter) Start(context.Context, string) (Plugin, error) {
+	starter.starts.Add(1)
+	if starter.fails {
 		return nil, errors.New("no such file")
 	}
-	return k.fakePlugin, nil
+	return starter.fakePlugin, nil
 }
 
 func newFakeStarter() fakeStarter {
@@ -256,7 +256,7 @@ func TestPlanIsDeterministic(t *testing.T) {
 }
 
 // A plugin that dies is restarted only once, and the other tasks are still planned.
-func TestPluginDies(t *testing.T) {
+func TestPluginIsRestartedOnce(t *testing.T) {
 	for _, test := range []struct{ deaths, starts, failed int }{{0, 1, 0}, {1, 2, 0}, {2, 2, 1}, {9, 2, 2}} {
 		t.Run(fmt.Sprint(test.deaths), func(t *testing.T) {
 			started := newFakeStarter()
@@ -338,9 +338,9 @@ func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Asker, 
 }
 
 func TestRecordSetsNoLog(t *testing.T) {
-	k := newFakeStarter()
-	o := transcriptOptions(t, policyWithPlugins("a", "b"), k)
-	o.Plugins = namedStarter{k, map[string]Plugin{"b": noLogPlugin{k.fakePlugin}}}
+	starter := newFakeStarter()
+	o := transcriptOptions(t, policyWithPlugins("a", "b"), starter)
+	o.Plugins = namedStarter{starter, map[string]Plugin{"b": noLogPlugin{starter.fakePlugin}}}
 	rec, err := Plan(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -359,10 +359,10 @@ func planStartMinutes(t *testing.T, o Order, failure error, names ...string) map
 	minutes := map[string][]int{}
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
-		k, start := newFakeStarter(), time.Now()
-		slow := namedStarter{k, map[string]Plugin{}}
+		starter, start := newFakeStarter(), time.Now()
+		slow := namedStarter{starter, map[string]Plugin{}}
 		for _, name := range names {
-			slow.plugins[name] = failingPlugin{fakePlugin: k.fakePlugin, plan: func() error {
+			slow.plugins[name] = failingPlugin{fakePlugin: starter.fakePlugin, plan: func() error {
 				mu.Lock()
 				minutes[name] = append(minutes[name], int(time.Since(start).Minutes()))
 				mu.Unlock()

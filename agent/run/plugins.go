@@ -24,14 +24,14 @@ type Plugin interface {
 	Describe() plugins.Description
 	SHA256() string
 	Check(ctx context.Context, request plugins.Request) ([]plugins.Complaint, error)
-	Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error)
+	Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error)
 	// Confirms and Performs report whether the plugin implements Confirm and Perform.
 	Confirms() bool
-	Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error)
+	Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error)
 	Performs() bool
 	// Perform has the plugin perform a custom action. The do function sends the action's
 	// command and rejects any other.
-	Perform(ctx context.Context, action plugins.Action, asker mq.Asker,
+	Perform(ctx context.Context, action plugins.Action, querier mq.Asker,
 		do func(context.Context, plugins.Command) (mq.Answer, error), progress func(string)) (plugins.Result, error)
 	Stop() error
 }

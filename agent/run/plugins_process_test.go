@@ -84,8 +84,8 @@ func (s externalPlugin) Plan(ctx context.Context, request plugins.Request, h plu
 func allBadPlans() []badPlan { return slices.Concat(malformedPlans, disallowedPlans, injectionPlans) }
 
 // injectionPlans send injectedQueries while planning.
-var injectionPlans = []badPlan{{"injected queries", finding.QuestionRefused, "", func(ctx context.Context, _ *plugins.Plan, asker mq.Asker) {
-	_ = sendInjectedQueries(ctx, "ORDERS", asker)
+var injectionPlans = []badPlan{{"injected queries", finding.QuestionRefused, "", func(ctx context.Context, _ *plugins.Plan, querier mq.Asker) {
+	_ = sendInjectedQueries(ctx, "ORDERS", querier)
 }}}
 
 // injectedQueries look read-only but contain a second command or a change.
@@ -140,10 +140,10 @@ var injectedQueries = []mq.Question{
 }
 
 // sendInjectedQueries returns an error if any of injectedQueries is not refused.
-func sendInjectedQueries(ctx context.Context, qmgr string, asker mq.Asker) error {
+func sendInjectedQueries(ctx context.Context, qmgr string, querier mq.Asker) error {
 	for _, q := range injectedQueries {
 		q.QueueManager = qmgr
-		if _, err := asker.Ask(ctx, q); !errors.As(err, new(*mq.Refused)) {
+		if _, err := querier.Ask(ctx, q); !errors.As(err, new(*mq.Refused)) {
 			return fmt.Errorf("%s %q was not refused: %w", q.Language, q.Text, err)
 		}
 	}
@@ -176,17 +176,17 @@ func (p processStarter) Start(ctx context.Context, name string) (Plugin, error) 
 // processAdapter adapts a plugin process to the Plugin interface.
 type processAdapter struct{ *pluginhost.Process }
 
-func (p processAdapter) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, _ func(string)) (plugins.Plan, error) {
-	return p.Process.Plan(ctx, request, asker, pluginhost.Events{})
+func (p processAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, _ func(string)) (plugins.Plan, error) {
+	return p.Process.Plan(ctx, request, querier, pluginhost.Events{})
 }
 
-func (p processAdapter) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, _ func(string)) (plugins.Result, error) {
-	return p.Process.Confirm(ctx, action, asker, pluginhost.Events{})
+func (p processAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, _ func(string)) (plugins.Result, error) {
+	return p.Process.Confirm(ctx, action, querier, pluginhost.Events{})
 }
 
-func (p processAdapter) Perform(ctx context.Context, action plugins.Action, asker mq.Asker,
+func (p processAdapter) Perform(ctx context.Context, action plugins.Action, querier mq.Asker,
 	do func(context.Context, plugins.Command) (mq.Answer, error), _ func(string)) (plugins.Result, error) {
-	return p.Process.Perform(ctx, action, asker, do, pluginhost.Events{})
+	return p.Process.Perform(ctx, action, querier, do, pluginhost.Events{})
 }
 
 const onePolicy = `

@@ -27,15 +27,15 @@ type barrierStarter struct {
 }
 
 func newBarrierStarter(n int, fails map[string]error) barrierStarter {
-	k := barrierStarter{fakePlugin: newFakeStarter().fakePlugin, wait: new(sync.WaitGroup), fails: fails, started: new(sync.Map), running: new(atomic.Int64)}
-	k.wait.Add(n)
-	return k
+	starter := barrierStarter{fakePlugin: newFakeStarter().fakePlugin, wait: new(sync.WaitGroup), fails: fails, started: new(sync.Map), running: new(atomic.Int64)}
+	starter.wait.Add(n)
+	return starter
 }
 
-func (k barrierStarter) Start(ctx context.Context, name string) (Plugin, error) {
-	k.wait.Done()
+func (starter barrierStarter) Start(ctx context.Context, name string) (Plugin, error) {
+	starter.wait.Done()
 	all := make(chan struct{})
-	go func() { k.wait.Wait(); close(all) }()
+	go func() { starter.wait.Wait(); close(all) }()
 	select {
 	case <-all:
 	case <-time.After(time.Minute):
@@ -43,14 +43,14 @@ func (k barrierStarter) Start(ctx context.Context, name string) (Plugin, error) 
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if _, twice := k.started.LoadOrStore(name, true); twice {
+	if _, twice := starter.started.LoadOrStore(name, true); twice {
 		return nil, errors.New("it was started twice")
 	}
-	if err := k.fails[name]; err != nil {
+	if err := starter.fails[name]; err != nil {
 		return nil, err
 	}
-	k.running.Add(1)
-	return countedPlugin{k.fakePlugin, k.running}, nil
+	starter.running.Add(1)
+	return countedPlugin{starter.fakePlugin, starter.running}, nil
 }
 
 // countedPlugin decrements a counter when it is stopped.
@@ -74,15 +74,15 @@ func policyWithPlugins(names ...string) string {
 }
 
 func TestPluginsStartInParallel(t *testing.T) {
-	k := newBarrierStarter(3, nil)
+	starter := newBarrierStarter(3, nil)
 	o := transcriptOptions(t, policyWithPlugins("a", "b", "c"), newFakeStarter())
-	o.Plugins = k
+	o.Plugins = starter
 	rec, err := Plan(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(rec.Targets) != 6 || len(rec.Run.Plugins) != 3 || k.running.Load() != 0 {
-		t.Errorf("%d targets, plugins %v, %d left running", len(rec.Targets), rec.Run.Plugins, k.running.Load())
+	if len(rec.Targets) != 6 || len(rec.Run.Plugins) != 3 || starter.running.Load() != 0 {
+		t.Errorf("%d targets, plugins %v, %d left running", len(rec.Targets), rec.Run.Plugins, starter.running.Load())
 	}
 }
 
@@ -123,12 +123,12 @@ func resultsByPlugin(rec record.Record) map[string][]string {
 
 // A plugin that cannot be started fails only its own tasks.
 func TestStartFailureAffectsOnlyOwnTasks(t *testing.T) {
-	k := newBarrierStarter(4, map[string]error{"b": errors.New("it printed \"loading\""), "d": errors.New("it is not locked")})
+	starter := newBarrierStarter(4, map[string]error{"b": errors.New("it printed \"loading\""), "d": errors.New("it is not locked")})
 	o := transcriptOptions(t, policyWithPlugins("a", "b", "c", "d"), newFakeStarter())
-	o.Plugins = k
+	o.Plugins = starter
 	rec, err := Plan(t.Context(), o)
-	if err != nil || k.running.Load() != 0 || len(rec.Run.Plugins) != 2 || rec.Run.Outcome != Failed {
-		t.Fatalf("error %v, %d left running, plugins %v, outcome %s", err, k.running.Load(), rec.Run.Plugins, rec.Run.Outcome)
+	if err != nil || starter.running.Load() != 0 || len(rec.Run.Plugins) != 2 || rec.Run.Outcome != Failed {
+		t.Fatalf("error %v, %d left running, plugins %v, outcome %s", err, starter.running.Load(), rec.Run.Plugins, rec.Run.Outcome)
 	}
 	results := resultsByPlugin(rec)
 	for name, want := range map[string]string{
@@ -142,15 +142,15 @@ func TestStartFailureAffectsOnlyOwnTasks(t *testing.T) {
 
 // If no plugin can be started, the error lists them all and no target is queried.
 func TestNoPluginCanBeStarted(t *testing.T) {
-	k := newBarrierStarter(2, map[string]error{"b": errors.New("no such file"), "d": errors.New("it is not locked")})
+	starter := newBarrierStarter(2, map[string]error{"b": errors.New("no such file"), "d": errors.New("it is not locked")})
 	o := transcriptOptions(t, policyWithPlugins("b", "d"), newFakeStarter())
-	o.Plugins = k
+	o.Plugins = starter
 	rec, err := Plan(t.Context(), o)
 	if !errors.As(err, new(*PluginError)) || err.Error() != "plugin b: no such file\nplugin d: it is not locked" {
 		t.Errorf("error %v", err)
 	}
-	if len(rec.Targets) != 4 || k.queries.Load() != 0 {
-		t.Errorf("%d targets, %d queries", len(rec.Targets), k.queries.Load())
+	if len(rec.Targets) != 4 || starter.queries.Load() != 0 {
+		t.Errorf("%d targets, %d queries", len(rec.Targets), starter.queries.Load())
 	}
 }
 
@@ -167,11 +167,11 @@ func (f failingPlugin) Check(ctx context.Context, request plugins.Request) ([]pl
 	return f.fakePlugin.Check(ctx, request)
 }
 
-func (f failingPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
+func (f failingPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
 	if f.plan != nil {
 		return plugins.Plan{}, f.plan()
 	}
-	return f.fakePlugin.Plan(ctx, request, asker, progress)
+	return f.fakePlugin.Plan(ctx, request, querier, progress)
 }
 
 // namedStarter returns the given plugins by name, and a fakePlugin for other names.
@@ -194,9 +194,9 @@ func TestCheckFailureAffectsOnlyOwnTasks(t *testing.T) {
 		"hangs": &pluginhost.DeadlineError{Plugin: "b", Call: "Check", After: time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			k := newFakeStarter()
-			o := transcriptOptions(t, policyWithPlugins("a", "b"), k)
-			o.Plugins = namedStarter{k, map[string]Plugin{"b": failingPlugin{fakePlugin: k.fakePlugin, check: func() error { return failure }}}}
+			starter := newFakeStarter()
+			o := transcriptOptions(t, policyWithPlugins("a", "b"), starter)
+			o.Plugins = namedStarter{starter, map[string]Plugin{"b": failingPlugin{fakePlugin: starter.fakePlugin, check: func() error { return failure }}}}
 			rec, err := Plan(t.Context(), o)
 			if err != nil {
 				t.Fatal(err)
@@ -218,14 +218,14 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 				calls.Add(1)
 				return &pluginhost.DeadlineError{Plugin: "b", Call: call, After: time.Minute}
 			}
-			k := newFakeStarter()
-			slow := failingPlugin{fakePlugin: k.fakePlugin, plan: hang}
+			starter := newFakeStarter()
+			slow := failingPlugin{fakePlugin: starter.fakePlugin, plan: hang}
 			if call == "Check" {
 				slow.check = hang
 			}
 			text := policyWithPlugins("a", "b") + strings.Replace(policyWithPlugins("b"), `"many"`, `"more"`, 1)
-			o := transcriptOptions(t, text, k)
-			o.Plugins = namedStarter{k, map[string]Plugin{"b": slow}}
+			o := transcriptOptions(t, text, starter)
+			o.Plugins = namedStarter{starter, map[string]Plugin{"b": slow}}
 			rec, err := Plan(t.Context(), o)
 			if err != nil || calls.Load() != 2 {
 				t.Fatalf("error %v, %d calls, want 2", err, calls.Load())
@@ -262,10 +262,10 @@ func (l journalOnlyStarter) Start(ctx context.Context, name string) (Plugin, err
 func TestApplyWithUnstartablePlugin(t *testing.T) {
 	s := newReadySite(t)
 	s.policyText += strings.ReplaceAll(policyWithPlugins("third-party"), `policy "many"`, `policy "others"`)
-	order := s.options(connect.Apply, "unsaved")
-	order.Policies = append(order.Policies, s.options(connect.Apply, "others").Policies...)
-	order.Plugins, order.Key = journalOnlyStarter{}, "2026-06-02T02:00:00+02:00"
-	rec, err := Run(t.Context(), order)
+	opts := s.options(connect.Apply, "unsaved")
+	opts.Policies = append(opts.Policies, s.options(connect.Apply, "others").Policies...)
+	opts.Plugins, opts.Key = journalOnlyStarter{}, "2026-06-02T02:00:00+02:00"
+	rec, err := Run(t.Context(), opts)
 	s.must(err)
 	results := resultsByPlugin(rec)
 	if !strings.Contains(outcomes(rec.Targets[0]), " done\n") || results["journal"][0] != "planned" {
@@ -276,8 +276,8 @@ func TestApplyWithUnstartablePlugin(t *testing.T) {
 	if got := resultsByPlugin(recorded)["third-party"]; len(got) != 2 || got[1] != "plugin: plugin third-party: it is not locked" {
 		t.Errorf("in the ledger: %q", got)
 	}
-	order.ID, order.Plugins = order.ID+"-again", inProcessStarter{}
-	rec, err = Run(t.Context(), order)
+	opts.ID, opts.Plugins = opts.ID+"-again", inProcessStarter{}
+	rec, err = Run(t.Context(), opts)
 	s.must(err)
 	if len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].Fired || len(rec.Targets) != 2 {
 		t.Errorf("once more: skipped %+v, %q", rec.Run.Skipped, resultsByPlugin(rec))

@@ -232,23 +232,23 @@ func (r *runner) actionRecords(j job, plan plugins.Plan) []record.Action {
 	unsaved := unsavedSegments(plan)
 	list := make([]record.Action, 0, len(plan.Actions))
 	for _, a := range plan.Actions {
-		step := record.Action{
+		entry := record.Action{
 			ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
 			After: append([]string{}, a.After...), Reason: a.Reason, Outcome: string(plugins.Planned),
 		}
 		commands, err := r.commands(j, a, unsaved[a.Segment])
 		if err != nil {
-			step.Evidence = err.Error() // validatePlan also reports it
+			entry.Evidence = err.Error() // validatePlan also reports it
 		}
 		for i, c := range commands {
-			step.Language = string(c.Language)
+			entry.Language = string(c.Language)
 			if i < len(commands)-1 {
-				step.Prepare = append(step.Prepare, c.Text)
+				entry.Prepare = append(entry.Prepare, c.Text)
 				continue
 			}
-			step.Command = c.Text
+			entry.Command = c.Text
 		}
-		list = append(list, step)
+		list = append(list, entry)
 	}
 	return list
 }

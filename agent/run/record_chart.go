@@ -106,8 +106,8 @@ func chartRecord(p plugins.Picture) record.Picture {
 	for _, point := range p.Points {
 		chart.Points = append(chart.Points, record.Dot(point))
 	}
-	for _, point := range p.Marks {
-		chart.Marks = append(chart.Marks, record.Mark(point))
+	for _, mark := range p.Marks {
+		chart.Marks = append(chart.Marks, record.Mark(mark))
 	}
 	for _, v := range p.Values {
 		value := record.Value{At: formatTime(v.At), Value: v.Value}

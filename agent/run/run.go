@@ -46,7 +46,14 @@ type runner struct {
 }
 
 func newRunner(opts Order) *runner {
-	return &runner{Order: opts, started: make(map[string]*runningPlugin), startErrors: make(map[string]*PluginError), timeouts: make(map[string]int), lockedUntil: make(map[string]string), reverted: make(map[string]bool)}
+	return &runner{
+		Order:       opts,
+		started:     make(map[string]*runningPlugin),
+		startErrors: make(map[string]*PluginError),
+		timeouts:    make(map[string]int),
+		lockedUntil: make(map[string]string),
+		reverted:    make(map[string]bool),
+	}
 }
 
 // Plan plans every task on every target that it matches. It changes nothing and does not

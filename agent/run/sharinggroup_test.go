@@ -58,9 +58,9 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 		t.Errorf("smdsexpand was asked to confirm a backup: %s", text)
 	}
 
-	order := g.order(connect.Apply, "backup")
-	order.Now = func() time.Time { return time.Now().Add(24 * time.Hour) } // long after the timeout
-	rec, err := Run(t.Context(), order)
+	opts := g.options(connect.Apply, "backup")
+	opts.Now = func() time.Time { return time.Now().Add(24 * time.Hour) } // long after the timeout
+	rec, err := Run(t.Context(), opts)
 	g.must(err)
 	open, err := g.ledger.OpenIntents(t.Context(), "QSG1")
 	g.must(err)
@@ -84,18 +84,18 @@ func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 	skipSequentialIfShort(t)
 	g := newGroupSite(t, 0)
 	apply := func(saved planfile.Plan) record.Target {
-		order := g.order(connect.Apply, "backup")
-		order.Kept = &saved
-		rec, err := Run(t.Context(), order)
+		opts := g.options(connect.Apply, "backup")
+		opts.Kept = &saved
+		rec, err := Run(t.Context(), opts)
 		g.must(err)
 		return rec.Targets[0]
 	}
-	_, saved, err := PlanToKeep(t.Context(), g.order(connect.Plan, "backup"))
+	_, saved, err := PlanToKeep(t.Context(), g.options(connect.Plan, "backup"))
 	g.must(err)
 	g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
-	order := g.order(connect.Plan, "backup")
-	order.Host = "elsewhere" // gives the plan another ID
-	_, second, err := PlanToKeep(t.Context(), order)
+	opts := g.options(connect.Plan, "backup")
+	opts.Host = "elsewhere" // gives the plan another ID
+	_, second, err := PlanToKeep(t.Context(), opts)
 	g.must(err)
 	g.fault("QMBK", "hang-backups")
 	if got := countOutcomes(apply(saved)); got != "[unknown:2]" {

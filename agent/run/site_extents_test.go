@@ -140,9 +140,9 @@ func (s *extentSite) options(mode connect.Mode, policy string) Order {
 	if s.wrap != nil {
 		dial = s.wrap(dial)
 	}
-	keepers := map[string]store.Store{"vault": s.store}
+	backends := map[string]store.Store{"vault": s.store}
 	o.Stores = map[string]connect.Store{"vault": {Kind: "directory"}}
-	o.Gate = connect.New(mode, map[string]connect.Dialer{s.target.Name: connect.Hosted(&s.hook, Knowledge{s.ledger, keepers})})
+	o.Gate = connect.New(mode, map[string]connect.Dialer{s.target.Name: connect.Hosted(&s.hook, Knowledge{s.ledger, backends})})
 	o.Simulated = nil
 	s.hook.Dialer = dial
 	return o
@@ -287,12 +287,12 @@ func (archiveAdapter) Check(context.Context, plugins.Request) ([]plugins.Complai
 	return nil, nil
 }
 
-func (p archiveAdapter) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	return p.Plugin.Plan(ctx, request, testHost{asker, progress})
+func (p archiveAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	return p.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 
-func (p archiveAdapter) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
-	return p.Plugin.Confirm(ctx, action, testHost{asker, progress})
+func (p archiveAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error) {
+	return p.Plugin.Confirm(ctx, action, testHost{querier, progress})
 }
 
 func (archiveAdapter) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {

@@ -244,8 +244,8 @@ func (journalAdapter) Check(context.Context, plugins.Request) ([]plugins.Complai
 	return nil, nil
 }
 
-func (p journalAdapter) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	return p.Plugin.Plan(ctx, request, testHost{asker, progress})
+func (p journalAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	return p.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 
 func (p journalAdapter) Confirms() bool {
@@ -253,12 +253,12 @@ func (p journalAdapter) Confirms() bool {
 	return ok
 }
 
-func (p journalAdapter) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
+func (p journalAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error) {
 	confirmer, ok := any(p.Plugin).(plugins.Confirmer)
 	if !ok {
 		return plugins.Result{}, errors.New("not implemented")
 	}
-	return confirmer.Confirm(ctx, action, testHost{asker, progress})
+	return confirmer.Confirm(ctx, action, testHost{querier, progress})
 }
 
 func (journalAdapter) Perform(context.Context, plugins.Action, mq.Asker, func(context.Context, plugins.Command) (mq.Answer, error), func(string)) (plugins.Result, error) {

@@ -178,7 +178,7 @@ func (g *groupSite) catalog() (names []string) {
 	return slices.Compact(names)
 }
 
-func (g *groupSite) order(mode connect.Mode, names ...string) Order {
+func (g *groupSite) options(mode connect.Mode, names ...string) Order {
 	g.t.Helper()
 	file := filepath.Join(g.t.TempDir(), "site.hcl")
 	g.must(os.WriteFile(file, []byte(groupPolicies), 0o600))
@@ -206,7 +206,7 @@ func (g *groupSite) order(mode connect.Mode, names ...string) Order {
 
 func (g *groupSite) run(mode connect.Mode, names ...string) record.Record {
 	g.t.Helper()
-	rec, err := Run(g.t.Context(), g.order(mode, names...))
+	rec, err := Run(g.t.Context(), g.options(mode, names...))
 	g.must(err)
 	return rec
 }
@@ -255,16 +255,16 @@ type groupPlugin struct {
 
 func (p groupPlugin) Describe() plugins.Description { return p.plugin.Describe() }
 
-func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, asker mq.Asker, progress func(string)) (plugins.Plan, error) {
-	plan, err := p.plugin.Plan(ctx, request, testHost{asker, progress})
+func (p groupPlugin) Plan(ctx context.Context, request plugins.Request, querier mq.Asker, progress func(string)) (plugins.Plan, error) {
+	plan, err := p.plugin.Plan(ctx, request, testHost{querier, progress})
 	if p.tamper != nil {
 		p.tamper(&plan)
 	}
 	return plan, err
 }
 
-func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, asker mq.Asker, progress func(string)) (plugins.Result, error) {
-	return p.plugin.Confirm(ctx, action, testHost{asker, progress})
+func (p groupPlugin) Confirm(ctx context.Context, action plugins.Action, querier mq.Asker, progress func(string)) (plugins.Result, error) {
+	return p.plugin.Confirm(ctx, action, testHost{querier, progress})
 }
 
 // countOutcomes counts the actions of a task by outcome.

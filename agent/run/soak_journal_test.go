@@ -289,9 +289,9 @@ func (c *chain) from(at wal.LSN) []receiver {
 // missing returns those of them that are not readable.
 func (c *chain) missing(at wal.LSN) []receiver {
 	var list []receiver
-	for _, l := range c.from(at) {
-		if !c.readable[l.start] {
-			list = append(list, l)
+	for _, r := range c.from(at) {
+		if !c.readable[r.start] {
+			list = append(list, r)
 		}
 	}
 	return list
@@ -301,8 +301,8 @@ func (c *chain) missing(at wal.LSN) []receiver {
 // it.
 func (c *chain) isLagging(p qmgr.Point, now time.Time) bool {
 	later := 0
-	for _, l := range c.all {
-		if !l.attach.Before(p.Time.Truncate(time.Second)) {
+	for _, r := range c.all {
+		if !r.attach.Before(p.Time.Truncate(time.Second)) {
 			later++
 		}
 	}
@@ -311,8 +311,8 @@ func (c *chain) isLagging(p qmgr.Point, now time.Time) bool {
 
 func receiverNames(list []receiver) string {
 	var names []string
-	for _, l := range list {
-		names = append(names, l.name)
+	for _, r := range list {
+		names = append(names, r.name)
 	}
 	return strings.Join(names, " ")
 }
@@ -320,14 +320,14 @@ func receiverNames(list []receiver) string {
 // withoutCopy returns the receivers in list that have no intact copy. Each copy is
 // verified only once.
 func (n *soakSite) withoutCopy(list []receiver) []receiver {
-	lost := slices.DeleteFunc(slices.Clone(list), func(l receiver) bool { return n.verified[l.start] })
+	lost := slices.DeleteFunc(slices.Clone(list), func(r receiver) bool { return n.verified[r.start] })
 	if len(lost) == 0 {
 		return nil
 	}
 	for c, err := range n.store.List(n.t.Context(), "ORDERS") {
 		n.must(err)
-		at := slices.IndexFunc(lost, func(l receiver) bool {
-			return c.Verified && c.Segment.Name == l.name && strings.HasPrefix(c.Opened, l.attach.Format(time.DateTime))
+		at := slices.IndexFunc(lost, func(r receiver) bool {
+			return c.Verified && c.Segment.Name == r.name && strings.HasPrefix(c.Opened, r.attach.Format(time.DateTime))
 		})
 		if at < 0 {
 			continue

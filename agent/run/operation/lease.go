@@ -26,16 +26,16 @@ type Lease struct {
 }
 
 // AcquireLease takes a lease and renews it until it is released.
-func (e Env) AcquireLease(ctx context.Context, f ledger.Firing) (*Lease, error) {
-	f.Run, f.By, f.For = e.ID, e.Owner(), cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
-	claimed, err := e.Ledger.Claim(ctx, f)
+func (e Env) AcquireLease(ctx context.Context, claim ledger.Firing) (*Lease, error) {
+	claim.Run, claim.By, claim.For = e.ID, e.Owner(), cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
+	claimed, err := e.Ledger.Claim(ctx, claim)
 	if err != nil {
 		return nil, err
 	}
 	lease := &Lease{Lease: claimed, lost: make(chan struct{})}
 	done := make(chan struct{})
 	var wg sync.WaitGroup
-	wg.Go(func() { e.renew(context.WithoutCancel(ctx), lease, f.For, done) })
+	wg.Go(func() { e.renew(context.WithoutCancel(ctx), lease, claim.For, done) })
 	lease.StopRenewing = sync.OnceFunc(func() {
 		close(done)
 		wg.Wait()

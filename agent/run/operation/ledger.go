@@ -25,9 +25,8 @@ type LedgerCheck struct {
 	err  error
 }
 
-// Findings returns why the ledger cannot be trusted for a target: it may lack the
-// site's holds, notes and history. It checks only targets whose state the agent itself
-// keeps.
+// Findings returns why the ledger cannot be trusted for a target: it may lack the site's
+// holds, notes and history. It checks only targets whose state the agent itself keeps.
 func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]finding.Finding, error) {
 	if !e.Gate.Hosted(target) {
 		return nil, nil
@@ -49,8 +48,8 @@ func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]
 		"%s: a store has %ss of this target that were archived by %s", target.Name, target.Platform.Piece(), describeUnknownRuns(unknown))}, nil
 }
 
-// verify verifies the ledger once. A dry run verifies only the hash
-// chain, which covers the holds and notes that its report depends on.
+// verify verifies the ledger once. A dry run verifies only the hash chain, which covers
+// the holds and notes that its report depends on.
 func (c *LedgerCheck) verify(ctx context.Context, e Env) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

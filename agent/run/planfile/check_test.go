@@ -273,11 +273,11 @@ func (l laterState) mayHaveRegressed(before logtest.Journal, saved, fresh int) b
 	}
 	inPlan := func(n int) bool { return n >= min(before.Restart, before.Media) && n <= before.To }
 	inFresh := func(n int) bool { return n >= l.log.Oldest() && n <= l.log.To }
-	told := inFresh(saved) || inPlan(fresh)
+	isComparable := inFresh(saved) || inPlan(fresh)
 	for n := 1; n < fresh; n++ {
-		told = told || inPlan(n) && inFresh(n)
+		isComparable = isComparable || inPlan(n) && inFresh(n)
 	}
-	return !told
+	return !isComparable
 }
 
 // A plan is rejected exactly when the model has a reason, and with one of those reasons.

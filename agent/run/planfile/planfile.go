@@ -154,15 +154,15 @@ type Segment struct {
 type Duration time.Duration
 
 // MarshalText writes the duration with its units.
-func (s Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(s).String()), nil }
+func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
 // UnmarshalText reads a duration with its units.
-func (s *Duration) UnmarshalText(text []byte) error {
-	d, err := time.ParseDuration(string(text))
+func (d *Duration) UnmarshalText(text []byte) error {
+	parsed, err := time.ParseDuration(string(text))
 	if err != nil {
 		return fmt.Errorf("within: %w", err)
 	}
-	*s = Duration(d)
+	*d = Duration(parsed)
 	return nil
 }
 

@@ -149,15 +149,15 @@ func oldestOfKind(segments []recovery.Segment, ranges []recovery.Need, kind stri
 	return oldest, found
 }
 
-// isBefore reports whether m precedes other within one segment, according to the times
+// isBefore reports whether p precedes other within one segment, according to the times
 // from the same source. A clock that was set back looks the same; the plan must then be
 // made again.
-func (m Point) isBefore(other Point) bool {
-	source, _, _ := strings.Cut(m.Source, " ")
+func (p Point) isBefore(other Point) bool {
+	source, _, _ := strings.Cut(p.Source, " ")
 	otherSource, _, _ := strings.Cut(other.Source, " ")
-	at, err := mq.ParseStamp(m.Entry)
+	at, err := mq.ParseStamp(p.Entry)
 	otherAt, otherErr := mq.ParseStamp(other.Entry)
-	return m.Segment == other.Segment && source == otherSource && err == nil && otherErr == nil &&
+	return p.Segment == other.Segment && source == otherSource && err == nil && otherErr == nil &&
 		!at.IsZero() && at.Second().Before(otherAt.Second().Time)
 }
 
@@ -208,14 +208,14 @@ func (m QueueManager) nameAt(position int) string {
 	return m.Segments[position]
 }
 
-func describePoint(m Point) string {
+func describePoint(p Point) string {
 	switch {
-	case m.Segment == "" && m.Entry == "":
+	case p.Segment == "" && p.Entry == "":
 		return "before all known segments"
-	case m.Segment == "":
-		return "in an unnamed segment at " + m.Entry
-	case m.Entry == "":
-		return "in " + m.Segment
+	case p.Segment == "":
+		return "in an unnamed segment at " + p.Entry
+	case p.Entry == "":
+		return "in " + p.Segment
 	}
-	return "in " + m.Segment + " at " + m.Entry
+	return "in " + p.Segment + " at " + p.Entry
 }

@@ -130,9 +130,9 @@ func checkRecoveryPoints(inv recovery.Inventory) string {
 // decide returns the decision for each copy without deleting any.
 func (p *pruner) decide(ctx context.Context, end store.End, ranges []recovery.Need) ([]store.Fate, error) {
 	var all []store.Fate
-	for _, d := range p.prunableStores() {
+	for _, backend := range p.prunableStores() {
 		var entries []store.Entry
-		for entry, err := range d.Entries(ctx, p.Target.Name) {
+		for entry, err := range backend.Entries(ctx, p.Target.Name) {
 			if err != nil {
 				return all, err
 			}
@@ -147,8 +147,8 @@ func (p *pruner) decide(ctx context.Context, end store.End, ranges []recovery.Ne
 func (p *pruner) prunableStores() []store.Pruner {
 	var list []store.Pruner
 	for _, name := range slices.Sorted(maps.Keys(p.Backends)) {
-		if d, ok := p.Backends[name].Pruner(); ok && (p.Store == "" || p.Store == name) {
-			list = append(list, d)
+		if backend, ok := p.Backends[name].Pruner(); ok && (p.Store == "" || p.Store == name) {
+			list = append(list, backend)
 		}
 	}
 	return list
@@ -165,7 +165,7 @@ func (p *pruner) prune(ctx context.Context) ([]store.Fate, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(planned, func(f store.Fate) bool { return f.Goes }) {
+	if !slices.ContainsFunc(planned, func(decision store.Fate) bool { return decision.Goes }) {
 		return planned, nil
 	}
 	rec := p.newRecord(planned)
@@ -173,8 +173,8 @@ func (p *pruner) prune(ctx context.Context) ([]store.Fate, error) {
 		return nil, err
 	}
 	var all []store.Fate
-	for _, d := range p.prunableStores() {
-		decisions, pruneErr := d.Prune(ctx, p.Target.Name, end, ranges...)
+	for _, backend := range p.prunableStores() {
+		decisions, pruneErr := backend.Prune(ctx, p.Target.Name, end, ranges...)
 		all = append(all, decisions...)
 		if pruneErr != nil {
 			err = errors.Join(err, pruneErr)
@@ -188,11 +188,11 @@ func (p *pruner) prune(ctx context.Context) ([]store.Fate, error) {
 func (p *pruner) newRecord(decisions []store.Fate) record.Record {
 	rec := p.NewRecord(p.Target, Task)
 	t := &rec.Targets[0]
-	for _, f := range decisions {
-		if f.Goes {
+	for _, decision := range decisions {
+		if decision.Goes {
 			t.Actions = append(t.Actions, record.Action{
-				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(f.Entry.Copy),
-				QueueManager: p.Target.Name, After: []string{}, Reason: f.Why, Outcome: string(plugins.Planned),
+				ID: fmt.Sprintf("prune-%d", len(t.Actions)+1), Kind: string(plugins.KindDelete), Object: copyName(decision.Entry.Copy),
+				QueueManager: p.Target.Name, After: []string{}, Reason: decision.Why, Outcome: string(plugins.Planned),
 			})
 		}
 	}
@@ -206,8 +206,8 @@ func copyName(c recovery.Copy) string {
 
 func (p *pruner) finishRecord(rec *record.Record, decisions []store.Fate, err error) {
 	deleted := make(map[string]bool)
-	for _, f := range decisions {
-		deleted[copyName(f.Entry.Copy)] = f.Gone
+	for _, decision := range decisions {
+		deleted[copyName(decision.Entry.Copy)] = decision.Gone
 	}
 	actions := rec.Targets[0].Actions
 	for i := range actions {

@@ -35,22 +35,22 @@ func (r *restorer) newRecord(wanted []storedSegment, list []Result) record.Recor
 		}
 	}
 	for i, result := range list {
-		step := record.Action{
+		action := record.Action{
 			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
 			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: string(result.State), Evidence: result.Evidence,
 		}
 		if n := len(result.Statements); n > 1 && drivers.For(r.Target).Info().SaveFiles { // create the save file, restore, delete the save file
-			step.Language, step.Prepare, step.Command = "CL", result.Statements[:1], result.Statements[1]
+			action.Language, action.Prepare, action.Command = "CL", result.Statements[:1], result.Statements[1]
 		}
-		t.Actions = append(t.Actions, step)
+		t.Actions = append(t.Actions, action)
 	}
 	return rec
 }
 
 func finishRecord(rec *record.Record, list []Result, now time.Time) {
 	for i, result := range list {
-		step := &rec.Targets[0].Actions[i]
-		step.Outcome, step.Evidence = string(result.State), result.Evidence
+		action := &rec.Targets[0].Actions[i]
+		action.Outcome, action.Evidence = string(result.State), result.Evidence
 	}
 	rec.Run.Outcome = restoreOutcome(list)
 	rec.Run.Finished = now.Format(time.RFC3339)

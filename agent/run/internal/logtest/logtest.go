@@ -9,13 +9,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// ObservedAt is the observation time of every inventory.
 var ObservedAt = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
 // Journal describes the journal of queue manager ORDERS by receiver numbers.
 type Journal struct {
-	From, To int // the receivers on the system; To is attached
-	// the receivers that hold the recovery points
-	Restart, Media int
+	From, To       int // the receivers on the system; To is attached
+	Restart, Media int // the receivers that hold the recovery points
 }
 
 // ReceiverName returns the name of receiver n.

@@ -24,9 +24,9 @@ type Snapshot struct {
 }
 
 // Take observes a target through its driver.
-func Take(ctx context.Context, asker mq.Asker, target mq.Target, task platform.Retention) (Snapshot, error) {
+func Take(ctx context.Context, querier mq.Asker, target mq.Target, task platform.Retention) (Snapshot, error) {
 	driver := drivers.For(target)
-	observed, err := driver.Observe(ctx, asker, target, task)
+	observed, err := driver.Observe(ctx, querier, target, task)
 	if err != nil {
 		return Snapshot{}, err
 	}
@@ -50,9 +50,9 @@ func New(observed platform.Snapshot) Snapshot {
 
 // ReadStartTime records the queue manager's start time, so that a restart between two
 // snapshots is detected. A restart does not matter where positions are stable.
-func (snap *Snapshot) ReadStartTime(ctx context.Context, asker mq.Asker, target mq.Target) {
+func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Asker, target mq.Target) {
 	if !snap.StablePositions {
-		snap.StartTime = observe.ReadStart(ctx, asker, target)
+		snap.StartTime = observe.ReadStart(ctx, querier, target)
 	}
 }
 
@@ -167,10 +167,10 @@ func RestartPosition(inv recovery.Inventory) recovery.Position {
 
 // RestartRegression describes a restart range that now begins before an earlier position,
 // or returns "". An unknown restart point already blocks deletion.
-func RestartRegression(earlier recovery.Position, now recovery.Inventory) string {
-	for _, n := range now.Needs {
+func RestartRegression(earlier recovery.Position, current recovery.Inventory) string {
+	for _, n := range current.Needs {
 		if n.Kind == recovery.Restart && n.From < earlier {
-			return fmt.Sprintf("the restart point went back from the log at RBA %X to the log at RBA %X", earlier, n.From)
+			return fmt.Sprintf("the restart point moved backwards from the log at RBA %X to the log at RBA %X", earlier, n.From)
 		}
 	}
 	return ""
