@@ -6,12 +6,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/internal/humanize"
-
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // extentCopyRules validates the names of stored copies. Extents have no library, and R
@@ -99,7 +98,7 @@ func (g *gatherer) reportUnusableCopies(oldest, newest int) {
 }
 
 func (g *gatherer) hasCopy(offset int) bool {
-	_, found := slices.BinarySearchFunc(g.stored, offset, func(k storedExtent, at int) int { return cmp.Compare(k.offset, at) })
+	_, found := slices.BinarySearchFunc(g.stored, offset, func(k storedExtent, target int) int { return cmp.Compare(k.offset, target) })
 	return found
 }
 

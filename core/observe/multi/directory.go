@@ -5,12 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/internal/humanize"
-
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // Files that a queue manager keeps in the extent directory or its parent.

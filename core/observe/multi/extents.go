@@ -166,7 +166,7 @@ type gatherer struct {
 	gaps           []extentRange  // missing extents that no recovery needs
 	unchecked      []string       // checks that could not be made
 	origin         int            // number of the extent at offset 0: CURRLOG or an estimate of it
-	isCurrentKnown bool           // origin comes from CURRLOG or the restart point, not from a guess
+	isCurrentKnown bool           // origin comes from CURRLOG or the restart point
 }
 
 // notChecked records a check that could not be made but does not block deletion.

@@ -15,9 +15,8 @@ import (
 // STATUS values of a queue manager that is running on this host. They must match exactly:
 // dspmq has other values that begin with "Running".
 const (
-	// DISPLAY QMSTATUS
-	dspmqRunning = "RUNNING"
-	runningHere  = "Running"
+	qmstatusRunning = "RUNNING"
+	dspmqRunning    = "Running"
 )
 
 // HostState describes where a queue manager runs, as seen from the queried host.
@@ -66,14 +65,14 @@ func (g *gatherer) checkRunning() {
 		if state != "" {
 			reason += ", and " + dspmqText
 		}
-	case reported && value != dspmqRunning:
+	case reported && value != qmstatusRunning:
 		reason = "DISPLAY QMSTATUS reports STATUS(" + value + ")"
 	case g.status.kind == statusOK && !reported && !queried:
 		g.notChecked("whether the queue manager is running on this host: DISPLAY " +
 			"QMSTATUS reported no STATUS, and dspmq did not respond")
-	case g.status.kind == statusOK && !reported && state != runningHere:
+	case g.status.kind == statusOK && !reported && state != dspmqRunning:
 		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(g.WhyNot(g.dspmqCommand()), dspmqText)
-	case g.status.kind == statusOK || state == runningHere:
+	case g.status.kind == statusOK || state == dspmqRunning:
 	case state != "":
 		reason = "DISPLAY QMSTATUS reports no state (" + g.noPointsReason() + "), and " + dspmqText + ", which is not recognized"
 	default:

@@ -225,10 +225,9 @@ type extentRange struct{ from, to int }
 
 // extentStates holds the data that determines the state of each extent.
 type extentStates struct {
-	current        *Extent // reference for size and owner; nil if not on disk
-	isCurrentKnown bool    // offset 0 is known to be the extent being written
-	// LogManagement=Archive
-	isArchiveManaged bool
+	current          *Extent           // reference for size and owner; nil if not on disk
+	isCurrentKnown   bool              // offset 0 is known to be the extent being written
+	isArchiveManaged bool              // LogManagement=Archive
 	oldestUnarchived int               // offset of the oldest extent waiting to be archived
 	savedAt          map[int]time.Time // time of the latest "saved" note, by extent number
 }

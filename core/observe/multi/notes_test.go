@@ -48,7 +48,7 @@ func TestNotes(t *testing.T) {
 	// with an unknown position.
 	for rows, want := range map[string]string{
 		"17," + at + ",data-backup,,S0000099.LOG,,": "S0000099.LOG is needed by the data-backup recovery point S0000099.LOG (note 17 data-backup 2026-05-20T18:00:00Z), but neither on the system nor in a store: the backup could not be rolled forward",
-		"17," + at + ",replayed,,S0000090.LOG,,":    "at least 2 extents from S0000091.LOG to S0000099.LOG are needed by the replay recovery point S0000091.LOG (note 17 replayed 2026-05-20T18:00:00Z), but neither on the system nor in a store: the backup queue manager could not be brought up to date",
+		"17," + at + ",replayed,,S0000090.LOG,,":    "at least 2 segments from S0000091.LOG to S0000099.LOG are needed by the replay recovery point S0000091.LOG (note 17 replayed 2026-05-20T18:00:00Z), but neither on the system nor in a store: the backup queue manager could not be brought up to date",
 	} {
 		for _, mode := range []string{"Manual", "Automatic", "Archive"} {
 			facts := noted(rows).edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages").read(t)

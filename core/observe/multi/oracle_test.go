@@ -20,26 +20,25 @@ import (
 // logModel is the true state of a log. It identifies extents by an index that starts at 0
 // and never wraps; responses show only extent numbers.
 type logModel struct {
-	base       int // extent number of index 0
-	first      int // oldest extent on disk
-	current    int
-	restart    int
-	media      int
-	ahead      int // count of preformatted extents
-	missing    map[int]bool
-	abnormal   map[int]string // listing attributes of extents with a wrong size, owner or type
-	stored     map[int]bool
-	otherLog   map[int]bool // copies of another log with the same name
-	reuse      int
-	backup     int    // first extent that a data backup needs, or -1
-	held       int    // first extent that an operator holds, or -1
-	replayed   int    // last extent that another queue manager replayed, or -1
-	management string // LogManagement
-	waiting    int    // oldest extent waiting to be archived (ARCHLOG), or -1
-	isRunning  bool
-	hasStatus  bool // if false, the recovery points come from the error log
-	// of the recovery points in the error log
-	age         time.Duration
+	base        int // extent number of index 0
+	first       int // oldest extent on disk
+	current     int
+	restart     int
+	media       int
+	ahead       int // count of preformatted extents
+	missing     map[int]bool
+	abnormal    map[int]string // listing attributes of extents with a wrong size, owner or type
+	stored      map[int]bool
+	otherLog    map[int]bool // copies of another log with the same name
+	reuse       int
+	backup      int    // first extent that a data backup needs, or -1
+	held        int    // first extent that an operator holds, or -1
+	replayed    int    // last extent that another queue manager replayed, or -1
+	management  string // LogManagement
+	waiting     int    // oldest extent waiting to be archived (ARCHLOG), or -1
+	isRunning   bool
+	hasStatus   bool          // if false, the recovery points come from the error log
+	age         time.Duration // of the recovery points in the error log
 	started     time.Duration // time since the queue manager started
 	moved       int           // how far the points move between the two readings
 	statusCalls int

@@ -175,7 +175,7 @@ func (g *gatherer) compareStatus(second status) {
 		}
 		return
 	}
-	if value, reported := second.attribute("STATUS"); reported && value != dspmqRunning && g.isRunning {
+	if value, reported := second.attribute("STATUS"); reported && value != qmstatusRunning && g.isRunning {
 		reason := fmt.Sprintf("%s reports STATUS(%s) after the directory listing", second.query, value)
 		g.facts.Log.Host, g.facts.Log.NotHere = HostUnknown, reason
 		g.AddFinding(finding.NotThisHost, "%s", reason)

@@ -7,13 +7,12 @@ import (
 
 	"pgregory.net/rapid"
 
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
-
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
 // upTo draws a uniform number in [0, n]. It applies splitmix64 because rapid favours

@@ -24,8 +24,7 @@ type memberLog struct {
 	width  bsds.Width  // of its RBAs
 
 	segments []recovery.Segment
-	// parallel to segments
-	dataSets []DataSet
+	dataSets []DataSet           // parallel to segments
 	maxEnds  []recovery.Position // highest Segment.To up to each index
 	ranges   []logRange          // distinct ranges of all log data sets
 	oldest   recovery.Position   // first byte of the oldest log data set
