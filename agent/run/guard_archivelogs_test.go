@@ -81,7 +81,7 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 		want         string // in the refusal; empty if the action is legitimate
 	}{
 		{name: "unneeded", policy: "delete", number: 1},
-		{name: "needed", policy: "delete", number: 3, want: "needed from"},
+		{name: "needed", policy: "delete", number: 3, want: "needed by"},
 		{name: "needed for a structure that another member backed up", policy: "newest-backup", number: 6, want: "structure point",
 			prepare: func(g *groupSite) {
 				g.switchLogs(3)
@@ -100,7 +100,7 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 			_, err := g.ledger.AddHold(g.t.Context(), ledger.Hold{Target: "QSG1", Since: g.facts().Observed, Reason: "support case", By: "a test"})
 			g.must(err)
 		}},
-		{name: "last readable copy", policy: "delete", number: 3, want: "needed from", prepare: func(g *groupSite) {
+		{name: "last readable copy", policy: "delete", number: 3, want: "needed by", prepare: func(g *groupSite) {
 			g.scratch(g.archiveLog("QM01", 2, 3))
 		}},
 		{name: "another member has lost a needed log", policy: "delete", number: 1, want: "QMBK", prepare: func(g *groupSite) {
@@ -112,7 +112,7 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 		{name: "migration before expiry", policy: "migrate", retention: 30, number: 1, prepare: func(g *groupSite) {
 			g.constrain(Binding{Policy: "nightly", Promise: conservative})
 		}},
-		{name: "migration of a needed log", policy: "migrate", number: 3, want: "needed from"},
+		{name: "migration of a needed log", policy: "migrate", number: 3, want: "needed by"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			g := newGroupSite(t, test.retention)
@@ -246,7 +246,7 @@ func TestRestartPositionOnZOS(t *testing.T) {
 	if why := snapshot.Discontinuity(at(0x1000, "DS01"), at(0x9000, "A9")); why != "" {
 		t.Errorf("after the ring wrapped: %s", why)
 	}
-	if why := snapshot.Discontinuity(at(0x9000, "DS01"), at(0x1000, "DS01")); !strings.Contains(why, "moved backwards") {
+	if why := snapshot.Discontinuity(at(0x9000, "DS01"), at(0x1000, "DS01")); !strings.Contains(why, "moved back") {
 		t.Errorf("after a cold start: %q", why)
 	}
 }

@@ -21,9 +21,9 @@ func TestEligible(t *testing.T) {
 		eligible    bool
 		why         string // prefix of the reason
 	}{
-		{"AMQA000006", []Binding{once}, true, "no recovery needs it"},
-		{"LIBA/AMQA000006", []Binding{once}, true, "no recovery needs it"},
-		{"AMQA000010", []Binding{once}, false, "policy once: is being written"},
+		{"AMQA000006", []Binding{once}, true, "not needed for recovery"},
+		{"LIBA/AMQA000006", []Binding{once}, true, "not needed for recovery"},
+		{"AMQA000010", []Binding{once}, false, "policy once: currently being written"},
 		{"AMQA000008", []Binding{once}, false, "policy once: needed by the "},
 		{"AMQA000006", []Binding{once, nine}, false, "policy nine: one of the 9 newest"},
 		{"AMQA000006", nil, false, "no policy applies to it"},

@@ -45,7 +45,7 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 		{"a data backup is noted", func(s *extentSite) {
 			_, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(101)})
 			s.must(err)
-		}, "must be retained"},
+		}, "cannot delete"},
 		{"a hold", func(s *extentSite) {
 			_, err := s.ledger.AddHold(s.t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration", By: "ann"})
 			s.must(err)

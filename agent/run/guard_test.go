@@ -224,8 +224,8 @@ func laterSnapshots() map[string]struct {
 	}{
 		"the same":              {change(baseJournal, same), ""},
 		"all moved forward":     {change(logtest.Journal{From: 2, To: 11, Restart: 8, Media: 5}, same), ""},
-		"the restart went back": {change(logtest.Journal{From: 1, To: 9, Restart: 5, Media: 3}, same), "the restart point went back"},
-		"the media went back":   {change(logtest.Journal{From: 1, To: 9, Restart: 6, Media: 2}, same), "the media point went back"},
+		"the restart went back": {change(logtest.Journal{From: 1, To: 9, Restart: 5, Media: 3}, same), "the restart point moved back"},
+		"the media went back":   {change(logtest.Journal{From: 1, To: 9, Restart: 6, Media: 2}, same), "the media point moved back"},
 		"another journal":       {change(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "QMORDERS/OTHER" }), "the identity of ORDERS has changed"},
 		"no journal":            {change(baseJournal, func(i *recovery.Inventory) { i.Incarnation = "" }), "the identity of ORDERS has changed"},
 		"another queue manager": {change(baseJournal, func(i *recovery.Inventory) { i.QueueManager = "STOCK" }), "STOCK responded instead of ORDERS"},

@@ -169,7 +169,7 @@ func (o otherPolicy) countRetained(segments []recovery.SegmentID) int {
 func (r *runner) warnNeedNotMet(j job, p *jobPlan, need *record.Need) {
 	text := fmt.Sprintf("%s: %d bytes were requested, but at most %d can be freed", j.target.Name, need.Bytes, totalBytes(need.Steps))
 	if need.Blocked != "" {
-		text = fmt.Sprintf("%s: %d bytes were requested, but nothing can be freed: %s", j.target.Name, need.Bytes, strings.TrimPrefix(need.Blocked, "deletion blocked: "))
+		text = fmt.Sprintf("%s: %d bytes were requested, but nothing can be freed: %s", j.target.Name, need.Bytes, need.Blocked)
 	}
 	found := append(slices.Clone(p.record.Findings), finding.New(finding.NeedNotMet, "%s", text))
 	slices.SortStableFunc(found, func(a, c finding.Finding) int { return int(c.Severity) - int(a.Severity) })

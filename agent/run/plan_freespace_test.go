@@ -86,7 +86,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 		}, blocked: "policy nightly keeps"},
 		{name: "missing data", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.snapshot.Inventories[0].Open = []finding.Finding{finding.New(finding.NotAnswered, "QM1: no response")}
-		}, blocked: "deletion blocked: QM1: no response"},
+		}, blocked: "QM1: no response"},
 		{name: "z/OS", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
 		}, blocked: "on zos the log alone does not show"},

@@ -41,7 +41,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 				messages = append(messages, f.Text)
 			}
 		}
-		if len(messages) != 1 || !strings.Contains(messages[0], "file system of the log") {
+		if len(messages) != 1 || !strings.Contains(messages[0], "same file system as the log") {
 			t.Errorf("findings %v, want one about the unusable store", target.Findings)
 		}
 		if target.Totals.Waiting != target.Totals.Delete || target.Totals.BytesWaiting != target.Totals.BytesFreed || target.Totals.Delete == 0 {
@@ -84,7 +84,7 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 			t.Errorf("reported as a problem of the target: %s", f.Text)
 		}
 	}
-	if !strings.Contains(message, "vault") || !strings.Contains(message, "make it 0700") || len(target.Actions) != 0 {
+	if !strings.Contains(message, "vault") || !strings.Contains(message, "change it to 0700") || len(target.Actions) != 0 {
 		t.Errorf("%q, actions %s", message, extentOutcomes(target))
 	}
 	s.must(os.Chmod(s.storeDir, 0o700))

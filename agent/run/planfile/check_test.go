@@ -101,7 +101,7 @@ func TestCheckRejects(t *testing.T) {
 		{"another file", 0, other(func(p *State) { p.Plugin.SHA256 = "5f1f" }), PluginDiffers, "SHA-256 5f1f"},
 		{"another journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "QMORDERS/AMQBJRN" }), IncarnationChanged, "AMQBJRN"},
 		{"no journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is now ""`},
-		{"the restart mark went back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point went back from AMQA000008"},
+		{"the restart mark went back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point moved back from AMQA000008"},
 		{"the media mark went back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), PointRegressed, "media point"},
 		{"back within its receiver", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs[1].Entry = logtest.EntryTime(4, 59) }), PointRegressed, "media point"},
 		{"back, by another source", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Needs[0].Source = "RECLOG" }), PointRegressed, "cannot verify"},

@@ -170,7 +170,7 @@ func RestartPosition(inv recovery.Inventory) recovery.Position {
 func RestartRegression(earlier recovery.Position, current recovery.Inventory) string {
 	for _, n := range current.Needs {
 		if n.Kind == recovery.Restart && n.From < earlier {
-			return fmt.Sprintf("the restart point moved backwards from the log at RBA %X to the log at RBA %X", earlier, n.From)
+			return fmt.Sprintf("the restart point moved back from the log at RBA %X to the log at RBA %X", earlier, n.From)
 		}
 	}
 	return ""
