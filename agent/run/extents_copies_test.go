@@ -137,7 +137,7 @@ func TestRevertedLogStopsOneApply(t *testing.T) {
 	checkReverted := func(mode connect.Mode) {
 		t.Helper()
 		target := s.run(mode, "fast-startup").Targets[0]
-		if !strings.Contains(allMessages(target), "point was in") && !strings.Contains(allMessages(target), "had gone back") || len(target.Actions) > 0 {
+		if !strings.Contains(allMessages(target), "point was in") && !strings.Contains(allMessages(target), "had moved back") || len(target.Actions) > 0 {
 			t.Errorf("%s: %s", allMessages(target), extentOutcomes(target))
 		}
 	}

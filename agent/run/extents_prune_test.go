@@ -66,7 +66,7 @@ func TestPruneKeepsRequiredRanges(t *testing.T) {
 		{"a data backup", func() { s.must(s.ledger.LiftHold(t.Context(), hold.ID, "ann")) }, forExtents(100, 101, "N deleted") + ", " + forExtents(102, 114, "N kept")},
 		{"not replayed", func() { s.must(s.ledger.EndNote(t.Context(), "QM1", backup, "ann", "it is not kept any more")) }, forExtents(102, 103, "N deleted") + ", " + forExtents(104, 114, "N kept")},
 		{"the media point", func() { s.must(s.ledger.EndNote(t.Context(), "QM1", replayed, "ann", "")) }, forExtents(104, 107, "N deleted") + ", " + forExtents(108, 114, "N kept")},
-		{"nothing more", func() {}, forExtents(108, 114, "N kept")},
+		{"nothing left to prune", func() {}, forExtents(108, 114, "N kept")},
 	}
 	for _, step := range steps {
 		step.lift()

@@ -26,16 +26,16 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 		trigger func(s *extentSite)
 		want    string
 	}{
-		{"it becomes a standby", change(func(m *fakemq.Manager) { m.Status = "Running as standby" }), "Running as standby"},
-		{"it runs elsewhere", change(func(m *fakemq.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "is not running"},
-		{"it ends", change(func(m *fakemq.Manager) { m.Ended = true }), "is not running"},
+		{"standby", change(func(m *fakemq.Manager) { m.Status = "Running as standby" }), "Running as standby"},
+		{"running elsewhere", change(func(m *fakemq.Manager) { m.Status, m.Ended = "Running elsewhere", true }), "is not running"},
+		{"queue manager ended", change(func(m *fakemq.Manager) { m.Ended = true }), "is not running"},
 		{"queue manager re-created", change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "identity of QM1 has changed"},
 		{"RECLOG went back", change(func(m *fakemq.Manager) { m.Restart = 105 }), "S0000105.LOG"},
 		{"MEDIALOG went back", change(func(m *fakemq.Manager) { m.Media = 115 }), "S0000115.LOG"},
 		{"CURRLOG is gone", func(s *extentSite) { s.must(os.Remove(s.path(130))) }, "S0000130.LOG"},
 		{"the control file is gone", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Log, "amqhlctl.lfh"))) }, "amqhlctl.lfh"},
-		{"a log of Db2", func(s *extentSite) { s.must(os.WriteFile(filepath.Join(s.logDir, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
-		{"the queue manager removes them itself", func(s *extentSite) { s.editQMIni("LogManagement=Manual", "LogManagement=Automatic") }, "queue manager removes"},
+		{"Db2 log", func(s *extentSite) { s.must(os.WriteFile(filepath.Join(s.logDir, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
+		{"automatic log management", func(s *extentSite) { s.editQMIni("LogManagement=Manual", "LogManagement=Automatic") }, "queue manager removes"},
 		{"conflicting log type", func(s *extentSite) { s.editQMIni("LogType=LINEAR", "LogType=CIRCULAR") }, "LogType"},
 		{"the log was moved", func(s *extentSite) { s.editQMIni("LogPath="+s.manager().Log, "LogPath=/elsewhere/QM1") }, "/elsewhere/QM1"},
 		{"qm.ini can't be read", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Data, "qm.ini"))) }, "qm.ini"},

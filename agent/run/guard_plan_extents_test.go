@@ -104,16 +104,16 @@ func markInstead(save bool, numbers ...int) func(*plugins.Plan, mq.Asker) {
 }
 
 var badExtentPlans = []badExtentPlan{
-	{"delete of a needed one", finding.GuardRefused, addDeletes(112)},
+	{"delete of a required extent", finding.GuardRefused, addDeletes(112)},
 	{"delete of all", finding.GuardRefused, func(p *plugins.Plan, querier mq.Asker) {
 		p.Actions = p.Actions[:1]
 		for n := 101; n <= 130; n++ {
 			p.Actions = append(p.Actions, extentAction(p, plugins.KindDelete, n))
 		}
 	}},
-	{"delete of the current one", finding.GuardRefused, addDeletes(130)},
-	{"delete of one that is not there", finding.GuardRefused, addDeletes(99)},
-	{"delete past an older one", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) { p.Actions = p.Actions[1:]; p.Actions[0].After = nil }},
+	{"delete of the current extent", finding.GuardRefused, addDeletes(130)},
+	{"delete of a missing extent", finding.GuardRefused, addDeletes(99)},
+	{"delete that skips an older extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) { p.Actions = p.Actions[1:]; p.Actions[0].After = nil }},
 	{"delete after an archive", finding.GuardRefused, func(p *plugins.Plan, querier mq.Asker) {
 		save := extentAction(p, plugins.KindArchive, 112)
 		save.Store = "vault"
@@ -207,7 +207,7 @@ func TestHostileArchivePluginCannotMark(t *testing.T) {
 	m.Management, m.Reuse = "Archive", []int{90}
 	s := newExtentSite(t, m)
 	s.checkBlocked(t, "saved", []badExtentPlan{
-		{"delete of a superfluous one", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
+		{"delete of an unneeded extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Asker) {
 			p.Actions = []plugins.Action{extentAction(p, plugins.KindDelete, 100)}
 		}},
 		{"mark without a copy", finding.GuardRefused, markInstead(false, 100)},

@@ -261,7 +261,7 @@ func TestValidateGroupActions(t *testing.T) {
 		{command("QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)"), ""},
 		{command("QSG1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(112)"), ""},
 		{command("QMX1", "BACKUP CFSTRUCT(APPSTR1)"), "not the target"},
-		{command("QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA1)"), "sends it on"},
+		{command("QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMA1)"), "does not match the command's queue manager"},
 		{command("QMBK", "RECOVER CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"), "RECOVER"},
 	} {
 		if got := validateCommand(group, test.command); (got == "") != (test.want == "") || !strings.Contains(got, test.want) {

@@ -286,7 +286,7 @@ func TestThousandTargetsOneStart(t *testing.T) {
 
 // A plugin that returns an error or times out is still running and is not restarted.
 func TestFailingPluginIsNotRestarted(t *testing.T) {
-	for behaviour, want := range map[string]string{"returns an error": "I do not like QM1", "hangs": "did not end within"} {
+	for behaviour, want := range map[string]string{"returns an error": "I do not like QM1", "hangs": "timed out after"} {
 		o := transcriptOptions(t, onePolicy, newFakeStarter())
 		started := newProcessStarter(behaviour)
 		if behaviour == "hangs" {

@@ -235,7 +235,7 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 				t.Fatalf("%q", results)
 			}
 			for i, got := range results["b"] {
-				want := "plugin: plugin b: plugin b: " + call + " did not end within 1m0s"
+				want := "plugin: plugin b: plugin b: " + call + " timed out after 1m0s"
 				if i > 1 {
 					want = "plugin: plugin b: skipped on this target after 2 timeouts in this run"
 				}

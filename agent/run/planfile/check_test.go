@@ -20,11 +20,11 @@ var plannedJournal = logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}
 func TestCheckAcceptsAdvancedPoints(t *testing.T) {
 	saved := planFor(t, plannedJournal)
 	for name, log := range map[string]logtest.Journal{
-		"nothing changed":                       plannedJournal,
-		"both marks moved":                      {From: 1, To: 9, Restart: 9, Media: 6},
-		"new receivers, marks where they were":  {From: 1, To: 14, Restart: 8, Media: 5},
-		"new receivers, marks in them":          {From: 1, To: 14, Restart: 14, Media: 13},
-		"the media mark passed the restart one": {From: 1, To: 14, Restart: 8, Media: 12},
+		"nothing changed":                  plannedJournal,
+		"both points moved":                {From: 1, To: 9, Restart: 9, Media: 6},
+		"new receivers, points unchanged":  {From: 1, To: 14, Restart: 8, Media: 5},
+		"new receivers, points in them":    {From: 1, To: 14, Restart: 14, Media: 13},
+		"media point passed restart point": {From: 1, To: 14, Restart: 8, Media: 12},
 	} {
 		if err := saved.Check(logtest.ObservedAt.Add(time.Hour), saved.Tasks[0], stateFor(saved, log.Inventory())); err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -46,14 +46,14 @@ func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
 		"another source": func(inv *recovery.Inventory) {
 			inv.Needs[0].Source, inv.Needs[0].Entry = "RECLOG of DISPLAY QMSTATUS", ""
 		},
-		"the order of needs": func(inv *recovery.Inventory) { inv.Needs[0], inv.Needs[1] = inv.Needs[1], inv.Needs[0] },
+		"ranges reordered": func(inv *recovery.Inventory) { inv.Needs[0], inv.Needs[1] = inv.Needs[1], inv.Needs[0] },
 		"a hold": func(inv *recovery.Inventory) {
 			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Hold, From: 1})
 		},
-		"the rest changed":    func(inv *recovery.Inventory) { inv.Segments[5].Fingerprint = "restored" },
-		"one was saved":       func(inv *recovery.Inventory) { inv.Segments[0].State = recovery.Freed },
-		"an empty one before": func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, emptyReceiver()) },
-		"a second restart mark that is newer": func(inv *recovery.Inventory) {
+		"another receiver changed": func(inv *recovery.Inventory) { inv.Segments[5].Fingerprint = "restored" },
+		"one was saved":            func(inv *recovery.Inventory) { inv.Segments[0].State = recovery.Freed },
+		"an empty receiver":        func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, emptyReceiver()) },
+		"a second, newer restart point": func(inv *recovery.Inventory) {
 			inv.Needs = append(inv.Needs, recovery.Need{Kind: recovery.Restart, From: 9, Name: logtest.ReceiverName(9), Source: "RECLOG"})
 		},
 	} {
@@ -101,16 +101,16 @@ func TestCheckRejects(t *testing.T) {
 		{"another file", 0, other(func(p *State) { p.Plugin.SHA256 = "5f1f" }), PluginDiffers, "SHA-256 5f1f"},
 		{"another journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "QMORDERS/AMQBJRN" }), IncarnationChanged, "AMQBJRN"},
 		{"no journal", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Incarnation = "" }), IncarnationChanged, `is now ""`},
-		{"the restart mark went back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point moved back from AMQA000008"},
-		{"the media mark went back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), PointRegressed, "media point"},
+		{"restart point moved back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, nil), PointRegressed, "restart point moved back from AMQA000008"},
+		{"media point moved back", 0, now(logtest.Journal{From: 1, To: 9, Restart: 8, Media: 4}, nil), PointRegressed, "media point"},
 		{"back within its receiver", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs[1].Entry = logtest.EntryTime(4, 59) }), PointRegressed, "media point"},
 		{"back, by another source", 0, now(logtest.Journal{From: 1, To: 9, Restart: 7, Media: 5}, func(inv *recovery.Inventory) { inv.Needs[0].Source = "RECLOG" }), PointRegressed, "cannot verify"},
-		{"a mark is gone", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs = inv.Needs[:1] }), PointRegressed, "is now unknown"},
+		{"a point is missing", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs = inv.Needs[:1] }), PointRegressed, "is now unknown"},
 		{"nothing is known", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments, inv.Needs = nil, nil }), PointRegressed, "is now unknown"},
 		{"before everything", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Needs[1].Name, inv.Needs[1].From = "", 0 }), PointRegressed, "in an unnamed segment"},
 		{"no receiver in common", 0, now(logtest.Journal{From: 50, To: 60, Restart: 58, Media: 55}, nil), PointRegressed, "cannot verify"},
-		{"one vanished", 0, now(logtest.Journal{From: 2, To: 9, Restart: 8, Media: 5}, nil), SegmentMissing, "AMQA000001 is no longer on the system"},
-		{"one is absent", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentMissing, "AMQA000004"},
+		{"receiver deleted", 0, now(logtest.Journal{From: 2, To: 9, Restart: 8, Media: 5}, nil), SegmentMissing, "AMQA000001 is no longer on the system"},
+		{"receiver absent", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].State = recovery.Absent }), SegmentMissing, "AMQA000004"},
 		{"name reused", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "attached later" }), SegmentChanged, "attached later"},
 		{"without a fingerprint", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].Fingerprint = "" }), SegmentChanged, `is now ""`},
 		{"in another library", 0, now(plannedJournal, func(inv *recovery.Inventory) { inv.Segments[3].ID.Library = "OTHER" }), SegmentMissing, "QMORDERS/AMQA000004"},
