@@ -172,8 +172,8 @@ func TestSpoiltProcessesFail(t *testing.T) {
 		"map":                           {"determinism", `"Name": "B"`},
 		"sees how often it was started": {"determinism", `"Reason"`},
 		"dies without an answer":        {"no-answers", "exit status 3"},
-		"does not heed its context":     {"deadline", "it was still at it"},
-		"does not stop":                 {"stop", "asked to end without a call"},
+		"does not heed its context":     {"deadline", "the plugin was still running"},
+		"does not stop":                 {"stop", "stopping the plugin while idle"},
 	} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()

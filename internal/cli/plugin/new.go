@@ -214,6 +214,7 @@ func (n *scaffold) next() string {
 // of plugins/serve, plugins/plugintest and what they import. A test holds this
 // list against the import graph.
 var kitModules = []string{
+	"github.com/dustin/go-humanize",
 	"github.com/fatih/color",
 	"github.com/golang/protobuf",
 	"github.com/hashicorp/go-hclog",
