@@ -7,140 +7,154 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// batch is a number of actions of a plan that differ only in their object.
-type batch struct{ actions []record.Action }
+// actionGroup is a set of actions that differ only in their object.
+type actionGroup struct{ actions []record.Action }
 
-// batches puts actions together where one line says enough of all of them,
-// in order of first appearance. What went wrong always has its own line.
-func batches(actions []record.Action, verbose bool) []batch {
-	type key struct{ manager, kind, language, outcome, reason, form string }
-	var result []batch
+// groupActions combines actions that can share a table row, in order of first appearance.
+// An action that failed always has its own row.
+func groupActions(actions []record.Action, verbose bool) []actionGroup {
+	type key struct{ manager, kind, language, outcome, reason, pattern string }
+	var result []actionGroup
 	index := map[key]int{}
 	for _, action := range actions {
-		if verbose || !uniform(action) {
-			result = append(result, batch{[]record.Action{action}})
+		if verbose || !isGroupable(action) {
+			result = append(result, actionGroup{[]record.Action{action}})
 			continue
 		}
-		k := key{action.QueueManager, action.Kind, action.Language, string(outcome(action)), action.Reason, form(action)}
+		k := key{action.QueueManager, action.Kind, action.Language, string(summary.Outcome(action)), action.Reason, commandPattern(action)}
 		at, seen := index[k]
 		if !seen {
 			at = len(result)
 			index[k] = at
-			result = append(result, batch{})
+			result = append(result, actionGroup{})
 		}
 		result[at].actions = append(result[at].actions, action)
 	}
 	return result
 }
 
-// uniform tells whether the action is one of many of its kind, with nothing
-// of its own to tell.
-func uniform(action record.Action) bool {
+// isGroupable reports whether an action is a routine per-segment action with no details
+// of its own to show.
+func isGroupable(action record.Action) bool {
 	switch plugins.Kind(action.Kind) {
 	case plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete:
 	default:
 		return false
 	}
-	state := outcome(action)
+	state := summary.Outcome(action)
 	return state == plugins.Planned || state == plugins.Done || state == plugins.Skipped
 }
 
-// form is the statement without the name of what it is about: a delete with an
-// option of its own is another one.
-func form(action record.Action) string {
+// commandPattern returns the action's command with the object name replaced by "*", so
+// that commands with different options are not grouped.
+func commandPattern(action record.Action) string {
 	name := action.Object[strings.LastIndexByte(action.Object, '/')+1:]
 	if name == "" {
 		return action.Command
 	}
 	text := strings.ReplaceAll(action.Command, name, "*")
-	return saveFile.ReplaceAllString(text, "$1*")
+	return saveFileName.ReplaceAllString(text, "$1*")
 }
 
-// saveFile is the name of a save file in a statement, which stands for its
-// segment.
-var saveFile = regexp.MustCompile(`(SAVF\([^/)]*/)[^)]*`)
+// saveFileName matches the save file in a CL command. Each segment has its own.
+var saveFileName = regexp.MustCompile(`(SAVF\([^/)]*/)[^)]*`)
 
-// words says what is done, why, and how the outcome is known.
-func (b batch) words(platform string) string {
+// describe returns the command and, for a single action, its reason and the evidence for
+// its outcome.
+func (b actionGroup) describe(platform string) string {
 	first := b.actions[0]
 	var parts []string
-	switch own := mqhkItself(first, platform); {
-	case own != "":
-		parts = append(parts, own)
+	switch note := fileOperationNote(first, platform); {
+	case note != "":
+		parts = append(parts, note)
 	case first.Command != "" && len(b.actions) > 1:
-		parts = append(parts, "the first: "+first.Command)
+		parts = append(parts, "first: "+first.Command)
 	case first.Command != "":
 		parts = append(parts, first.Command)
 	}
 	if len(b.actions) == 1 {
 		if first.Reason != "" {
-			parts = append(parts, "why: "+first.Reason)
+			parts = append(parts, "reason: "+first.Reason)
 		}
 		if first.Evidence != "" {
-			parts = append(parts, "known by: "+first.Evidence)
+			parts = append(parts, "evidence: "+first.Evidence)
 		}
 	}
 	return strings.Join(parts, "; ")
 }
 
-// mqhkItself says what no statement is sent for: mqhk reads and writes the files
-// of a log itself. What stands for a delete in a plan is what a person would
-// type, and nobody has typed it once an apply is over.
-func mqhkItself(action record.Action, platform string) string {
+// fileOperationNote describes an action that mqhk performs directly on a log file, or
+// returns "". The rm command of a planned delete is only the manual equivalent, so it is
+// not shown after an apply.
+func fileOperationNote(action record.Action, platform string) string {
 	if mq.Platform(platform) != mq.Multiplatforms {
 		return ""
 	}
 	switch kind := plugins.Kind(action.Kind); {
 	case kind == plugins.KindArchive && action.Command == "":
-		return "no statement: mqhk reads it, copies it to the store and reads the copy back"
-	case kind == plugins.KindDelete && outcome(action) != plugins.Planned:
-		return "no statement: mqhk removes the file itself"
+		return "no command: mqhk copies the file to the store and verifies the copy"
+	case kind == plugins.KindDelete && summary.Outcome(action) != plugins.Planned:
+		return "no command: mqhk deletes the file directly"
 	default:
 		return ""
 	}
 }
 
-// directoryOf gives the directory of the files that the actions name by their
-// whole paths, where it is one; empty: they name none, or several.
-func directoryOf(target record.Target) string {
+// commonDir returns the directory shared by all actions whose object is an absolute path.
+// It returns "" if there are none or several.
+func commonDir(target record.Target) string {
 	directory := ""
 	for _, action := range target.Actions {
-		folder, _ := path.Split(action.Object)
+		dir, _ := path.Split(action.Object)
 		switch {
-		case !path.IsAbs(action.Object) || folder == "/":
+		case !path.IsAbs(action.Object) || dir == "/":
 		case directory == "":
-			directory = folder
-		case directory != folder:
+			directory = dir
+		case directory != dir:
 			return ""
 		}
 	}
 	return directory
 }
 
-func actionsPart(d *document, target record.Target, options Options) {
-	d.heading(2, "Actions")
+func addActions(d *document, target record.Target, options Options) {
+	d.addHeading(2, "Actions")
 	if len(target.Actions) == 0 {
-		d.line(say("None."))
+		d.addParagraph(plain("None."))
 		return
 	}
-	named := func(text string) string { return text }
-	if directory := directoryOf(target); directory != "" {
-		d.line(say("All files are in " + directory + ", which is left out below."))
-		path := regexp.MustCompile(regexp.QuoteMeta(directory) + `([^/\s]+)`)
-		named = func(text string) string { return path.ReplaceAllString(text, "$1") }
+	shorten := func(text string) string { return text }
+	if directory := commonDir(target); directory != "" {
+		d.addParagraph(plain("All files are in " + directory + " (omitted below)."))
+		pathPattern := regexp.MustCompile(regexp.QuoteMeta(directory) + `([^/\s]+)`)
+		shorten = func(text string) string { return pathPattern.ReplaceAllString(text, "$1") }
 	}
-	t := table{head: []string{"action", "object", "number", "outcome", "statement"}, right: []int{2}}
-	for _, b := range batches(target.Actions, options.Verbose) {
+	t := table{header: []string{"action", "object", "count", "outcome", "command"}, rightAligned: []int{2}}
+	for _, b := range groupActions(target.Actions, options.Verbose) {
 		first, last := b.actions[0], b.actions[len(b.actions)-1]
-		state := outcome(first)
+		state := summary.Outcome(first)
 		t.rows = append(t.rows, []cell{
-			say(first.Kind), say(span(named(first.Object), named(last.Object))), say(strconv.Itoa(len(b.actions))),
-			tell(outcomeTone(state), string(state)), say(named(b.words(target.Platform))),
+			plain(first.Kind), plain(formatRange(shorten(first.Object), shorten(last.Object))), plain(strconv.Itoa(len(b.actions))),
+			styled(outcomeTone(state), string(state)), plain(shorten(b.describe(target.Platform))),
 		})
 	}
-	d.table(t)
+	d.addTable(t)
+}
+
+func outcomeTone(state plugins.State) tone {
+	switch state {
+	case plugins.Done:
+		return toneGood
+	case plugins.Failed, plugins.Unknown:
+		return toneError
+	case plugins.Planned:
+		return toneNormal
+	default:
+		return toneWarning
+	}
 }

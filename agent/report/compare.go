@@ -6,35 +6,37 @@ import (
 	"strconv"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// abreast is how many policies stand side by side in one table; more stand
-// in a second one, so that each column stays wide enough to be read.
-const abreast = 4
+// policiesPerTable limits the columns of a comparison table so that they stay readable.
+// Further policies go into another table.
+const policiesPerTable = 4
 
-// compare shows several policies for one target side by side: what each
-// frees, and what a recovery would find on disk afterwards.
-func compare(d *document, g group) {
-	first := g.plans[0]
-	d.heading(1, fmt.Sprintf("%s (%s): %d policies side by side", first.Name, first.Platform, len(g.plans)))
-	for from := 0; from < len(g.plans); from += abreast {
-		d.table(comparison(g, g.plans[from:min(from+abreast, len(g.plans))]))
+// addComparison compares the plans of several policies for one target: the space each
+// frees and its effect on recovery.
+func addComparison(d *document, g summary.Group) {
+	first := g.Plans[0]
+	d.addHeading(1, fmt.Sprintf("%s (%s): comparison of %d policies", first.Name, first.Platform, len(g.Plans)))
+	for from := 0; from < len(g.Plans); from += policiesPerTable {
+		d.addTable(comparisonTable(g, g.Plans[from:min(from+policiesPerTable, len(g.Plans))]))
 	}
-	if !allBesideLogs(g.plans) {
-		d.line(say(recoveries))
+	if !allNonLog(g.Plans) {
+		d.addParagraph(plain(recoveryKindsNote))
 	}
-	d.line(say("All are planned over one observation; they are alternatives, not steps."))
+	d.addParagraph(plain("All plans use the same snapshot. They are alternatives, not consecutive steps."))
 }
 
-func comparison(g group, plans []record.Target) table {
-	t := table{head: []string{"after the plan"}}
+func comparisonTable(g summary.Group, plans []record.Target) table {
+	t := table{header: []string{"after the plan"}}
 	for i, plan := range plans {
-		t.head = append(t.head, g.label(plan))
-		t.sharing = append(t.sharing, i+1)
+		t.header = append(t.header, g.Label(plan))
+		t.flexible = append(t.flexible, i+1)
 	}
-	t.rows = append(t.rows, countRows(plans, allBesideLogs(g.plans))...)
+	t.rows = append(t.rows, metricRows(plans, allNonLog(g.Plans))...)
 	for i, o := range outlooks(record.Target{}) {
-		if allBesideLogs(g.plans) {
+		if allNonLog(g.Plans) {
 			break
 		}
 		cells := row(o.name)
@@ -45,78 +47,72 @@ func comparison(g group, plans []record.Target) table {
 	}
 	cells := row("critical findings")
 	for _, plan := range plans {
-		n := critical(plan)
-		cells = append(cells, tell(pick(n > 0, bad, plain), strconv.Itoa(n)))
+		n := summary.CountCritical(plan)
+		cells = append(cells, styled(toneIf(n > 0, toneError, toneNormal), strconv.Itoa(n)))
 	}
 	t.rows = append(t.rows, cells)
 	return t
 }
 
-// countFact is a line of the comparison.
-type countFact struct {
-	name string
-	of   func(record.Target) string
+// metric is a row of the comparison table.
+type metric struct {
+	name  string
+	value func(record.Target) string
 }
 
-// countRows counts the log pieces of plans; besideLogs says that they speak of
-// none.
-func countRows(plans []record.Target, besideLogs bool) [][]cell {
-	facts := []countFact{
+// metricRows returns the segment counts and sizes of each plan. If nonLog is set, it
+// returns only the time of observation.
+func metricRows(plans []record.Target, nonLog bool) [][]cell {
+	metrics := []metric{
 		{"observed", func(p record.Target) string { return p.Observed }},
-		{"may go", func(p record.Target) string { return count(p.Totals.Delete, noun(p.Platform)) }},
-		{"frees", func(p record.Target) string { return size(p.Totals.BytesFreed) }},
-		{"must be saved first", func(p record.Target) string { return strconv.Itoa(p.Totals.Archive) }},
+		{"eligible for deletion", func(p record.Target) string { return humanize.Count(p.Totals.Delete, segmentNoun(p.Platform)) }},
+		{"space freed", func(p record.Target) string { return humanize.Bytes(p.Totals.BytesFreed) }},
+		{"to archive first", func(p record.Target) string { return strconv.Itoa(p.Totals.Archive) }},
 		{"held", func(p record.Target) string { return strconv.Itoa(p.Totals.Hold) }},
-		{"kept", func(p record.Target) string { return count(p.Totals.Keep, noun(p.Platform)) }},
-		{"stays on the system", func(p record.Target) string { return size(p.Totals.BytesKept) }},
+		{"kept", func(p record.Target) string { return humanize.Count(p.Totals.Keep, segmentNoun(p.Platform)) }},
+		{"space still in use", func(p record.Target) string { return humanize.Bytes(p.Totals.BytesKept) }},
 	}
-	if besideLogs {
-		facts = facts[:1]
+	if nonLog {
+		metrics = metrics[:1]
 	}
 	var rows [][]cell
 	if slices.ContainsFunc(plans, func(p record.Target) bool { return p.Totals.Waiting > 0 }) {
-		facts = slices.Insert(facts, 2, countFact{"of these, wait for a store", waits})
+		metrics = slices.Insert(metrics, 2, metric{"of these, waiting for a store", formatWaiting})
 	}
-	for _, fact := range facts {
-		cells := row(fact.name)
+	for _, m := range metrics {
+		cells := row(m.name)
 		for _, plan := range plans {
 			if plan.Error != "" {
-				cells = append(cells, tell(bad, "no plan"))
+				cells = append(cells, styled(toneError, "no plan"))
 				continue
 			}
-			cells = append(cells, say(fact.of(plan)))
+			cells = append(cells, plain(m.value(plan)))
 		}
 		rows = append(rows, cells)
 	}
 	return rows
 }
 
-// waits says how much of what a plan lets go stays for want of a store.
-func waits(plan record.Target) string {
+// formatWaiting formats the number and size of the segments that cannot be deleted until
+// a store is available.
+func formatWaiting(plan record.Target) string {
 	if plan.Totals.Waiting == 0 {
 		return "0"
 	}
-	return fmt.Sprintf("%d, %s", plan.Totals.Waiting, size(plan.Totals.BytesWaiting))
+	return fmt.Sprintf("%d, %s", plan.Totals.Waiting, humanize.Bytes(plan.Totals.BytesWaiting))
 }
 
-// outlookCell writes "restore first: 1 on the system, 2 in the store".
+// outlookCell returns a cell such as "restore first: 1 on the system, 2 in the store".
 func outlookCell(plan record.Target, o outlook) cell {
 	if plan.Error != "" {
-		return tell(bad, "no plan")
+		return styled(toneError, "no plan")
 	}
-	c := readyCell(o.found.Ready)
+	c := readinessCell(o.expected.Ready)
 	if c.text != "unknown" {
-		c.text += ": " + o.places()
+		c.text += ": " + o.locations()
 	}
-	if o.broken() {
-		c.text += " (NOT as promised)"
+	if o.isViolated() {
+		c.text += " (guarantee NOT MET)"
 	}
 	return c
-}
-
-func pick(condition bool, yes, no tone) tone {
-	if condition {
-		return yes
-	}
-	return no
 }

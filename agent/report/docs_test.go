@@ -29,62 +29,61 @@ var (
 	fieldLine   = regexp.MustCompile("^\\| `([a-z0-9_]+)` \\|")
 )
 
-// documented reads the page: the fields of each place in the JSON.
-func documented(text string) map[string][]string {
+// documentedFields returns the fields that the documentation lists for each JSON path.
+func documentedFields(text string) map[string][]string {
 	result := map[string][]string{}
-	var places []string
+	var jsonPaths []string
 	for _, l := range strings.Split(text, "\n") {
 		if strings.HasPrefix(l, "#") {
-			places = nil
+			jsonPaths = nil
 		}
 		if m := sectionLine.FindStringSubmatch(l); m != nil {
 			for _, p := range pathWord.FindAllStringSubmatch(m[1], -1) {
-				places = append(places, p[1])
+				jsonPaths = append(jsonPaths, p[1])
 				result[p[1]] = []string{}
 			}
 		}
 		if m := fieldLine.FindStringSubmatch(l); m != nil {
-			for _, place := range places {
-				result[place] = append(result[place], m[1])
+			for _, jsonPath := range jsonPaths {
+				result[jsonPath] = append(result[jsonPath], m[1])
 			}
 		}
 	}
 	return result
 }
 
-// declared walks the record's types: the fields of each place in the JSON.
-func declared(place string, of reflect.Type, result map[string][]string) {
-	for of.Kind() == reflect.Pointer {
-		of = of.Elem()
+// collectFields adds to result the JSON fields of typ and its nested types, by path.
+func collectFields(jsonPath string, typ reflect.Type, result map[string][]string) {
+	for typ.Kind() == reflect.Pointer {
+		typ = typ.Elem()
 	}
-	if of.Kind() == reflect.Slice {
-		declared(place+"[]", of.Elem(), result)
+	if typ.Kind() == reflect.Slice {
+		collectFields(jsonPath+"[]", typ.Elem(), result)
 		return
 	}
-	if of.Kind() != reflect.Struct {
+	if typ.Kind() != reflect.Struct {
 		return
 	}
-	result[place] = []string{}
-	for i := range of.NumField() {
-		name, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
-		result[place] = append(result[place], name)
-		declared(strings.TrimPrefix(place+"."+name, "record."), of.Field(i).Type, result)
+	result[jsonPath] = []string{}
+	for i := range typ.NumField() {
+		name, _, _ := strings.Cut(typ.Field(i).Tag.Get("json"), ",")
+		result[jsonPath] = append(result[jsonPath], name)
+		collectFields(strings.TrimPrefix(jsonPath+"."+name, "record."), typ.Field(i).Type, result)
 	}
 }
 
-// Every field of every record type is explained, in its place and in its
-// order, and nothing is explained that does not exist.
-func TestDocsNameEveryField(t *testing.T) {
+// docs/report.md must list exactly the fields of each record type, in order.
+func TestDocsListAllFields(t *testing.T) {
 	want := map[string][]string{}
-	declared("record", reflect.TypeFor[record.Record](), want)
-	got := documented(readDocs(t))
-	for place, fields := range want {
-		if !slices.Equal(fields, got[place]) {
-			t.Errorf("%s has fields %v, the page explains %v", place, fields, got[place])
+	collectFields("record", reflect.TypeFor[record.Record](), want)
+	got := documentedFields(readDocs(t))
+	for jsonPath, fields := range want {
+		if !slices.Equal(fields, got[jsonPath]) {
+			t.Errorf("%s has fields %v, but the documentation lists %v", jsonPath, fields, got[jsonPath])
 		}
-		delete(got, place)
+		delete(got, jsonPath)
 	}
-	for place := range got {
-		t.Errorf("the page explains %s, which does not exist", place)
+	for jsonPath := range got {
+		t.Errorf("the documentation lists %s, which does not exist", jsonPath)
 	}
 }

@@ -1,80 +1,88 @@
+// tone is the emphasis of a text. It selects the colour in text output.
 package report
 
 // tone says how something is to be read; only text with colour shows it.
 type tone uint8
 
 const (
-	plain tone = iota
-	good
-	warn
-	bad
-	faint
+	toneNormal tone = iota
+	toneGood
+	toneWarning
+	toneError
+	toneDim
 )
 
-// cell is a piece of text of a document, as it came: renderers make it
-// harmless.
+// cell is unescaped text with a tone. Renderers escape it.
 type cell struct {
 	text string
 	tone tone
 }
 
-func say(text string) cell             { return cell{text: text} }
-func tell(tone tone, text string) cell { return cell{text: text, tone: tone} }
+func plain(text string) cell             { return cell{text: text} }
+func styled(tone tone, text string) cell { return cell{text: text, tone: tone} }
 func row(texts ...string) (cells []cell) {
 	for _, text := range texts {
-		cells = append(cells, say(text))
+		cells = append(cells, plain(text))
 	}
 	return cells
 }
 
-// document is the content of a report, before it has a form.
+// document is the content of a report, independent of the output format.
 type document struct{ blocks []any }
 
-// The blocks of a document.
+// Block types of a document.
 type (
-	heading struct { // level 1 for a target, 2 for a part of it
+	heading struct { // level 1 for a target, 2 for a section of it
 		level int
 		text  string
 	}
-	line  struct{ cell } // a paragraph
-	list  struct{ items [][]cell }
-	table struct {
-		head    []string // empty: the rows are names and values
-		rows    [][]cell
-		right   []int // columns of numbers, from 0
-		sharing []int // columns that share the room the others leave; none: the last one
+	paragraph struct{ cell }
+	list      struct{ items [][]cell }
+	table     struct {
+		header       []string // empty for a table of names and values
+		rows         [][]cell
+		rightAligned []int // indexes of numeric columns
+		flexible     []int // columns that share the remaining width; by default the last
 	}
-	figure struct{ lines []string } // drawn by columns; safe text already
-	sheet  struct {                 // what is known of one thing
-		title string
-		facts []fact
+	figure       struct{ lines []string } // preformatted and already escaped
+	propertyList struct {                 // the attributes of one object
+		title      string
+		properties []property
 	}
 )
 
-// fact is an entry of a sheet.
-type fact struct{ name, value string }
+type property struct{ name, value string }
 
-func (d *document) heading(level int, text string) { d.blocks = append(d.blocks, heading{level, text}) }
-func (d *document) line(c cell)                    { d.blocks = append(d.blocks, line{c}) }
-func (d *document) figure(lines []string)          { d.blocks = append(d.blocks, figure{lines}) }
+func (d *document) addHeading(level int, text string) {
+	d.blocks = append(d.blocks, heading{level, text})
+}
+func (d *document) addParagraph(c cell)      { d.blocks = append(d.blocks, paragraph{c}) }
+func (d *document) addFigure(lines []string) { d.blocks = append(d.blocks, figure{lines}) }
 
-// table adds a table, or nothing when it has no rows.
-func (d *document) table(t table) {
+// addTable adds a table unless it has no rows.
+func (d *document) addTable(t table) {
 	if len(t.rows) > 0 {
 		d.blocks = append(d.blocks, t)
 	}
 }
 
-// list adds a list of items, each of one or more lines.
-func (d *document) list(items [][]cell) {
+// addList adds a list unless it is empty. Each item has one or more lines.
+func (d *document) addList(items [][]cell) {
 	if len(items) > 0 {
 		d.blocks = append(d.blocks, list{items})
 	}
 }
 
-// sheet adds a sheet, or nothing when it has no facts.
-func (d *document) sheet(s sheet) {
-	if len(s.facts) > 0 {
+// addProperties adds a property list unless it is empty.
+func (d *document) addProperties(s propertyList) {
+	if len(s.properties) > 0 {
 		d.blocks = append(d.blocks, s)
 	}
+}
+
+func toneIf(condition bool, yes, no tone) tone {
+	if condition {
+		return yes
+	}
+	return no
 }

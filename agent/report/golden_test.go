@@ -10,22 +10,23 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
 
 var records = map[string]func() record.Record{
-	"figure1":      figure1,
-	"sidebyside":   sideBySide,
-	"notsaved":     notSaved,
-	"lost":         lost,
-	"archived":     archived,
-	"thousand":     thousand,
-	"pluginfailed": pluginFailed,
-	"applied":      applied,
-	"noroom":       noRoom,
-	"qsg1":         qsg1,
-	"notargets":    func() record.Record { return newRecord() },
+	"figure1":      fixture.Figure1,
+	"sidebyside":   fixture.ThreePolicies,
+	"notsaved":     fixture.NotSaved,
+	"lost":         fixture.Lost,
+	"archived":     fixture.Archived,
+	"thousand":     fixture.LongChain,
+	"pluginfailed": fixture.PluginFailed,
+	"applied":      fixture.Applied,
+	"noroom":       fixture.NotEnoughSpace,
+	"qsg1":         fixture.SharingGroup,
+	"notargets":    func() record.Record { return fixture.NewRecord() },
 }
 
 func render(t *testing.T, r record.Record, o Options) string {
@@ -49,16 +50,16 @@ func TestGolden(t *testing.T) {
 		for variant, options := range variants {
 			big := name == "thousand" || name == "applied"
 			if big && variant != "text" && variant != "markdown" {
-				continue // a thousand lines that say no more than eleven do
+				continue // these would be 1,000 lines long and add no coverage
 			}
 			t.Run(name+"/"+variant, func(t *testing.T) {
-				golden(t, name+"."+variant, render(t, build(), options))
+				checkGolden(t, name+"."+variant, render(t, build(), options))
 			})
 		}
 	}
 }
 
-func golden(t *testing.T, name, got string) {
+func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name+".golden")
 	if *update {
@@ -73,4 +74,12 @@ func golden(t *testing.T, name, got string) {
 	if diff := cmp.Diff(string(want), got); diff != "" {
 		t.Errorf("%s (run with -update to accept):\n%s", path, diff)
 	}
+}
+
+func TestScriptWithSeveralLanguages(t *testing.T) {
+	target := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p", Actions: []record.Action{
+		{ID: "1", Kind: "command", QueueManager: "QM1", Language: "CTL", Command: "rcdmqimg -m QM1 -t all '*'"},
+		{ID: "2", Kind: "command", QueueManager: "QM1", Language: "MQSC", Command: "ALTER QMGR DESCR(x)", After: []string{"1"}},
+	}}
+	checkGolden(t, "languages.script", render(t, fixture.NewRecord(target), Options{Format: Script}))
 }

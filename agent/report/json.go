@@ -3,37 +3,36 @@ package report
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// encodeJSON writes a normalised record: two spaces of indent, HTML
-// characters as they are, a line end at the end.
-func encodeJSON(record record.Record) (string, error) {
+// encodeJSON encodes a normalised record as indented JSON, without HTML escaping.
+func encodeJSON(rec record.Record) (string, error) {
 	var out strings.Builder
 	encoder := json.NewEncoder(&out)
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")
-	if err := encoder.Encode(record); err != nil {
+	if err := encoder.Encode(rec); err != nil {
 		return "", err
 	}
 	return escapeInvisible(out.String()), nil
 }
 
-// escapeInvisible writes as \uXXXX what a terminal or an editor would act on
-// instead of showing: C1 controls, delete, bidirectional controls and other
-// format characters. encoding/json escapes only C0. Such runes occur in JSON
-// only inside strings, so the value that a program reads stays the same.
+// escapeInvisible writes C1 controls, DEL, bidirectional controls and other format
+// characters as \uXXXX; encoding/json escapes only C0 controls. These runes occur only
+// inside JSON strings, so decoded values do not change.
 func escapeInvisible(text string) string {
-	if strings.IndexFunc(text, invisible) < 0 {
+	if strings.IndexFunc(text, isInvisible) < 0 {
 		return text
 	}
 	var out strings.Builder
 	for _, r := range text {
 		switch {
-		case !invisible(r):
+		case !isInvisible(r):
 			out.WriteRune(r)
 		case r > 0xffff:
 			r -= 0x10000
@@ -45,6 +44,60 @@ func escapeInvisible(text string) string {
 	return out.String()
 }
 
-// invisible leaves out the line end, which is JSON's own layout here: inside
-// a string it is written as \n.
-func invisible(r rune) bool { return r != '\n' && (unicode.IsControl(r) || unicode.Is(unicode.Cf, r)) }
+// isInvisible excludes the newline: a raw one in encoded JSON is always layout.
+func isInvisible(r rune) bool {
+	return r != '\n' && (unicode.IsControl(r) || unicode.Is(unicode.Cf, r))
+}
+
+// Normalise replaces nil slices and maps in rec with empty ones, so that the JSON has []
+// and {} instead of null, and sets the schema if it is missing. It copies slices before
+// modifying them, so records that share them are not affected.
+func Normalise(rec *record.Record) {
+	if rec.Schema == "" {
+		rec.Schema = record.Schema
+	}
+	rec.Run.Plugins = cloneNonNil(rec.Run.Plugins)
+	rec.Targets = cloneNonNil(rec.Targets)
+	for i := range rec.Targets {
+		normaliseTarget(&rec.Targets[i])
+	}
+}
+
+func normaliseTarget(target *record.Target) {
+	target.Recovery.Needs = cloneNonNil(target.Recovery.Needs)
+	target.Segments = cloneNonNil(target.Segments)
+	target.Findings = cloneNonNil(target.Findings)
+	target.Unanswered = cloneNonNil(target.Unanswered)
+	target.Objects = cloneNonNil(target.Objects)
+	for i := range target.Objects {
+		if target.Objects[i].Facts == nil {
+			target.Objects[i].Facts = map[string]string{}
+		}
+	}
+	target.Actions = cloneNonNil(target.Actions)
+	for i := range target.Actions {
+		target.Actions[i].After = cloneNonNil(target.Actions[i].After)
+	}
+	if target.Need != nil {
+		need := *target.Need
+		need.Steps, need.Rest, need.Hints = cloneNonNil(need.Steps), cloneNonNil(need.Rest), cloneNonNil(need.Hints)
+		target.Need = &need
+	}
+	target.Pictures = cloneNonNil(target.Pictures)
+	for i := range target.Pictures {
+		target.Pictures[i].Points = cloneNonNil(target.Pictures[i].Points)
+		target.Pictures[i].Marks = cloneNonNil(target.Pictures[i].Marks)
+		target.Pictures[i].Rows = slices.Clone(target.Pictures[i].Rows)
+		for j := range target.Pictures[i].Rows {
+			target.Pictures[i].Rows[j].Spans = cloneNonNil(target.Pictures[i].Rows[j].Spans)
+		}
+	}
+}
+
+// cloneNonNil returns a copy of list that is never nil.
+func cloneNonNil[E any](list []E) []E {
+	if len(list) == 0 {
+		return []E{}
+	}
+	return slices.Clone(list)
+}

@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 )
 
-// What a program reads is the record itself, nothing less.
-func TestJSONHoldsTheRecord(t *testing.T) {
+func TestJSONRoundTrip(t *testing.T) {
 	for name, build := range records {
 		want := build()
 		Normalise(&want)
@@ -26,14 +26,14 @@ func TestJSONHoldsTheRecord(t *testing.T) {
 	}
 }
 
-func TestJSONHasNoNullListAndNoHTMLEscapes(t *testing.T) {
+func TestJSONNoNullsOrHTMLEscapes(t *testing.T) {
 	r := record.Record{Targets: []record.Target{{
 		Name: "A<B>&C", Objects: []record.Object{{}}, Actions: []record.Action{{}}, Pictures: []record.Picture{{}},
 	}}}
 	text := render(t, r, Options{Format: JSON})
 	for _, l := range strings.Split(text, "\n") {
-		known := strings.Contains(l, `"restart": null`) || strings.Contains(l, `"media": null`)
-		if strings.Contains(l, "null") && !known {
+		isNullable := strings.Contains(l, `"restart": null`) || strings.Contains(l, `"media": null`)
+		if strings.Contains(l, "null") && !isNullable {
 			t.Errorf("null in %q", l)
 		}
 	}
@@ -42,9 +42,9 @@ func TestJSONHasNoNullListAndNoHTMLEscapes(t *testing.T) {
 	}
 }
 
-// Two runs over the same observations differ only in run.
+// Two runs over the same observations differ only in the "run" object.
 func TestJSONDiffersOnlyInRun(t *testing.T) {
-	a, b := sideBySide(), sideBySide()
+	a, b := fixture.ThreePolicies(), fixture.ThreePolicies()
 	b.Run = record.Run{ID: "another"}
 	one, two := render(t, a, Options{Format: JSON}), render(t, b, Options{Format: JSON})
 	cut := func(text string) string {
@@ -57,20 +57,19 @@ func TestJSONDiffersOnlyInRun(t *testing.T) {
 	}
 }
 
-func TestJSONEscapesWhatATerminalActsOn(t *testing.T) {
+func TestJSONEscapesControlCharacters(t *testing.T) {
 	name := "A\u009b31m\u202eB\x7f\U000e0041"
 	text := render(t, record.Record{Targets: []record.Target{{Name: name}}}, Options{Format: JSON})
 	if !strings.Contains(text, `A\u009b31m\u202eB\u007f\udb40\udc41`) {
 		t.Errorf("got %s", text)
 	}
-	var back record.Record
-	if err := json.Unmarshal([]byte(text), &back); err != nil || back.Targets[0].Name != name {
-		t.Errorf("read back %q, %v", back.Targets[0].Name, err)
+	var decoded record.Record
+	if err := json.Unmarshal([]byte(text), &decoded); err != nil || decoded.Targets[0].Name != name {
+		t.Errorf("decoded %q, %v", decoded.Targets[0].Name, err)
 	}
 }
 
-// A renderer that changed the record would change what another one shows.
-func TestWriteChangesNothing(t *testing.T) {
+func TestWriteDoesNotModifyRecord(t *testing.T) {
 	for name, build := range records {
 		r, want := build(), build()
 		for _, f := range []Format{Text, JSON, Markdown, Script} {

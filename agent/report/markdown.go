@@ -3,11 +3,12 @@ package report
 import (
 	"fmt"
 	"strings"
+
+	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
 
-// renderMarkdown writes a document for a change ticket: GitHub's Markdown,
-// with every piece of foreign text escaped, so that a queue name can neither
-// end a table cell nor become a link, an image or HTML.
+// renderMarkdown renders a document as GitHub Flavored Markdown. All text is escaped, so
+// that a queue name cannot end a table cell or become a link, an image or HTML.
 func renderMarkdown(d document) string {
 	var out strings.Builder
 	for i, block := range d.blocks {
@@ -16,17 +17,17 @@ func renderMarkdown(d document) string {
 		}
 		switch b := block.(type) {
 		case heading:
-			fmt.Fprintf(&out, "%s %s\n", strings.Repeat("#", b.level+1), escape(b.text))
-		case line:
-			out.WriteString(emphasis(b.cell) + "\n")
+			fmt.Fprintf(&out, "%s %s\n", strings.Repeat("#", b.level+1), escapeMarkdown(b.text))
+		case paragraph:
+			out.WriteString(markdownCell(b.cell) + "\n")
 		case list:
 			for _, item := range b.items {
 				out.WriteString(markdownItem(item))
 			}
 		case table:
 			out.WriteString(markdownTable(b))
-		case sheet:
-			out.WriteString(markdownSheet(b))
+		case propertyList:
+			out.WriteString(markdownProperties(b))
 		case figure:
 			fence := strings.Repeat("`", longestRun(b.lines, '`')+3)
 			fmt.Fprintf(&out, "%stext\n%s\n%s\n", fence, strings.Join(b.lines, "\n"), fence)
@@ -38,14 +39,14 @@ func renderMarkdown(d document) string {
 func markdownItem(item []cell) string {
 	var texts []string
 	for _, c := range item {
-		texts = append(texts, emphasis(c))
+		texts = append(texts, markdownCell(c))
 	}
 	return "- " + strings.Join(texts, "<br>\n  ") + "\n"
 }
 
-func markdownSheet(s sheet) string {
-	t := table{head: []string{escape(s.title), ""}}
-	for _, f := range s.facts {
+func markdownProperties(s propertyList) string {
+	t := table{header: []string{escapeMarkdown(s.title), ""}}
+	for _, f := range s.properties {
 		t.rows = append(t.rows, row(f.name, f.value))
 	}
 	return markdownTable(t)
@@ -53,15 +54,15 @@ func markdownSheet(s sheet) string {
 
 func markdownTable(t table) string {
 	columns := len(t.rows[0])
-	head := t.head
-	if len(head) == 0 { // Markdown has no table without a head
+	head := t.header
+	if len(head) == 0 { // Markdown tables require a header
 		head = make([]string, columns)
 	}
 	rules := make([]string, columns)
 	for i := range rules {
 		rules[i] = "---"
 	}
-	for _, i := range t.right {
+	for _, i := range t.rightAligned {
 		rules[i] = "--:"
 	}
 	var out strings.Builder
@@ -71,28 +72,26 @@ func markdownTable(t table) string {
 	for _, cells := range t.rows {
 		var texts []string
 		for _, c := range cells {
-			texts = append(texts, emphasis(c))
+			texts = append(texts, markdownCell(c))
 		}
 		writeRow(texts)
 	}
 	return out.String()
 }
 
-// emphasis makes bold what text output shows in red.
-func emphasis(c cell) string {
-	text := escape(c.text)
-	if c.tone == bad && text != "" {
+// markdownCell escapes a cell and makes it bold if text output would show it in red.
+func markdownCell(c cell) string {
+	text := escapeMarkdown(c.text)
+	if c.tone == toneError && text != "" {
 		return "**" + text + "**"
 	}
 	return text
 }
 
-// escape makes foreign text harmless in Markdown: one line, every character
-// that has a meaning anywhere in a line written so that it has none, nothing
-// at its start that would begin a list or a rule, and no address that a
-// viewer would make a link of by itself.
-func escape(text string) string {
-	text = strings.TrimSpace(printable(text))
+// escapeMarkdown returns text as one line in which nothing is interpreted as inline
+// markup, the start of a list or rule, or an automatic link.
+func escapeMarkdown(text string) string {
+	text = strings.TrimSpace(plaintext.EscapeControl(text))
 	var out strings.Builder
 	for i, r := range text {
 		switch {
@@ -111,8 +110,8 @@ func escape(text string) string {
 	return out.String()
 }
 
-// opensBlock tells whether the character at i, read with all before it, makes
-// a list or an underline of the line: "- x", "1. x", "===".
+// opensBlock reports whether the character at i would turn the line into a list item or a
+// heading underline: "- x", "1. x", "===".
 func opensBlock(text string, i int) bool {
 	if i == 0 {
 		return strings.IndexByte("-+=", text[0]) >= 0
@@ -121,7 +120,7 @@ func opensBlock(text string, i int) bool {
 	return ends && strings.IndexByte(".)", text[i]) >= 0 && strings.Trim(text[:i], "0123456789") == ""
 }
 
-// opensLink tells whether viewers find an address by the character at i.
+// opensLink reports whether the character at i would trigger automatic linking.
 func opensLink(text string, i int) bool {
 	rest := text[i:]
 	return strings.HasPrefix(rest, "://") || rest[0] == '.' && strings.HasSuffix(strings.ToLower(text[:i]), "www")

@@ -1,10 +1,9 @@
-// Package report renders the record of a run for people and for programs:
-// as text for a terminal, as JSON, as Markdown for a change ticket, and as
-// the statements that a person would submit.
+// Package report renders the record of a run as terminal text, JSON, Markdown for a
+// change ticket, or a script of commands for an operator to submit.
 //
-// Text and Markdown are two renderings of one [document], so that neither can
-// say less than the other. Whatever came from a system, a file or a plugin is
-// made harmless by the renderer, never by who composed it.
+// Text and Markdown are rendered from the same document, so they have the same content.
+// Text from target systems, files and plugins is escaped by the renderers, not by the
+// code that builds the document.
 package report
 
 import (
@@ -13,43 +12,45 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
+	"github.com/mqhk/mqhk/agent/report/script"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Format says how a record is written.
+// Format is an output format.
 type Format string
 
-// The formats, as the command line names them.
+// Output formats, by their names on the command line.
 const (
-	Text     Format = "text"     // for a terminal: plain ASCII, coloured only when asked for
+	Text     Format = "text"     // plain ASCII, optionally coloured
 	JSON     Format = "json"     // the record itself, schema mqhk.report/v1
-	Markdown Format = "markdown" // the text's content as tables
-	Script   Format = "script"   // the statements a person would submit
+	Markdown Format = "markdown" // the same content as Text
+	Script   Format = "script"   // commands for an operator to submit
 )
 
-// ParseFormat reads a format's name, in any case. Its error names the four.
-func ParseFormat(word string) (Format, error) {
-	switch f := Format(strings.ToLower(word)); f {
+// ParseFormat parses a format name, ignoring case.
+func ParseFormat(name string) (Format, error) {
+	switch f := Format(strings.ToLower(name)); f {
 	case Text, JSON, Markdown, Script:
 		return f, nil
 	default:
-		return "", fmt.Errorf("format %q is none of text, json, markdown, script", word)
+		return "", fmt.Errorf("unknown format %q: use one of text, json, markdown, script", name)
 	}
 }
 
-// The widths of text output, in columns. The screens of the platforms, 5250
-// and 3270, have 80.
+// Widths of text output, in columns. 5250 and 3270 screens have 80.
 const (
 	DefaultWidth = 100
 	MinimumWidth = 80
 )
 
-// Options say how a record is rendered. The zero value is text without
-// colour, one line a range of segments, [DefaultWidth] columns wide.
+// Options control how a record is rendered. The zero value selects uncoloured text,
+// [DefaultWidth] columns wide, with one row per range of segments.
 type Options struct {
 	Format  Format
-	Verbose bool // each segment and each action on a line of its own
-	Colour  bool // text only: terminal colours; the caller knows whether there is a terminal
-	Width   int  // text and the drawings, in columns; 0 is DefaultWidth, less than MinimumWidth is MinimumWidth
+	Verbose bool // one row per segment and per action
+	Colour  bool // use terminal colours (text only)
+	Width   int  // in columns; 0 means DefaultWidth; raised to MinimumWidth if lower
 }
 
 func (o Options) width() int {
@@ -59,29 +60,44 @@ func (o Options) width() int {
 	return max(o.Width, MinimumWidth)
 }
 
-// Write renders the record. It changes nothing in it. Errors are those of w
-// and a format that is none of the four.
-func Write(w io.Writer, record record.Record, options Options) error {
-	Normalise(&record)
+// Write renders rec to w without modifying it.
+func Write(w io.Writer, rec record.Record, options Options) error {
+	Normalise(&rec)
 	var text string
 	switch options.Format {
 	case Text, "":
-		text = renderText(compose(record, options), options)
+		text = renderText(buildDocument(rec, options), options)
 	case Markdown:
-		text = renderMarkdown(compose(record, options))
+		text = renderMarkdown(buildDocument(rec, options))
 	case Script:
-		text = script(record)
+		text = script.Render(rec, banner(rec).text)
 	case JSON:
-		encoded, err := encodeJSON(record)
+		encoded, err := encodeJSON(rec)
 		if err != nil {
-			return fmt.Errorf("writing the record of run %s as JSON: %w", printable(record.Run.ID), err)
+			return fmt.Errorf("writing the record of run %s as JSON: %w", plaintext.EscapeControl(rec.Run.ID), err)
 		}
 		text = encoded
 	default:
-		return fmt.Errorf("writing a report: format %q is none of text, json, markdown, script", options.Format)
+		return fmt.Errorf("writing report: unknown format %q: use one of text, json, markdown, script", options.Format)
 	}
 	if _, err := io.WriteString(w, text); err != nil {
-		return fmt.Errorf("writing the report of run %s as %s: %w", printable(record.Run.ID), options.Format, err)
+		return fmt.Errorf("writing the report of run %s as %s: %w", plaintext.EscapeControl(rec.Run.ID), options.Format, err)
 	}
 	return nil
 }
+
+// Printable returns untrusted text as one line of printable ASCII, as in the text report.
+func Printable(text string) string { return plaintext.ASCII(text) }
+
+// EscapeLines escapes all non-printable characters in text except line breaks, so that it
+// is safe to write to a terminal.
+func Harmless /*rename:Harmless:EscapeLines*/ (text string) string {
+	lines := strings.SplitAfter(text, "\n")
+	for i, line := range lines {
+		body, end := strings.TrimSuffix(line, "\n"), line[len(strings.TrimSuffix(line, "\n")):]
+		lines[i] = plaintext.EscapeControl(strings.ReplaceAll(body, "\t", "    ")) + end
+	}
+	return strings.Join(lines, "")
+}
+
+func segmentNoun(platform string) string { return mq.Platform(platform).Piece() }

@@ -2,69 +2,72 @@ package report
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// segmentsPart has one line for each range, or for each segment.
-func segmentsPart(d *document, target record.Target, options Options) {
+// addSegments lists the segments, one row per range or, if verbose, per segment.
+func addSegments(d *document, target record.Target, options Options) {
 	if len(target.Segments) == 0 {
 		return
 	}
-	title := strings.ToUpper(noun(target.Platform)[:1]) + plural(noun(target.Platform))[1:]
-	library := libraryOf(target)
+	title := strings.ToUpper(segmentNoun(target.Platform)[:1]) + humanize.Plural(segmentNoun(target.Platform))[1:]
+	library := commonLibrary(target)
 	if library != "" {
 		title += " in library " + library
 	}
-	d.heading(2, title+", oldest first")
-	managers := severalManagers(target)
-	name := func(manager, library2, text string) string {
-		if library == "" && library2 != "" {
-			text = library2 + "/" + text
+	d.addHeading(2, title+", oldest first")
+	showManager := hasSeveralManagers(target)
+	qualify := func(manager, segmentLibrary, text string) string {
+		if library == "" && segmentLibrary != "" {
+			text = segmentLibrary + "/" + text
 		}
-		if managers {
+		if showManager {
 			text = manager + ": " + text
 		}
 		return text
 	}
 	if options.Verbose {
-		d.table(eachSegment(target, name))
+		d.addTable(verboseSegmentTable(target, qualify))
 		return
 	}
-	t := table{head: []string{noun(target.Platform), "number", "size", "state", "verdict", "why"}, right: []int{1, 2}}
-	for _, r := range Ranges(target.Segments) {
+	t := table{header: []string{segmentNoun(target.Platform), "count", "size", "state", "verdict", "reason"}, rightAligned: []int{1, 2}}
+	for _, r := range segmentRanges(target.Segments) {
 		t.rows = append(t.rows, []cell{
-			say(name(r.QueueManager, r.Library, r.Name())), say(numberOf(r)), say(segmentSize(r.Bytes)),
-			say(r.States), tell(verdictTone(r.Verdict), r.Verdict), say(reasoned(r.Reason, r.Why)),
+			plain(qualify(r.QueueManager, r.Library, r.Name())), plain(formatRangeCount(r)), plain(segmentSize(r.Bytes)),
+			plain(r.States), styled(verdictTone(r.Verdict), r.Verdict), plain(formatReason(r.Reason, r.Explanation)),
 		})
 	}
-	d.table(t)
+	d.addTable(t)
 }
 
-// numberOf gives how many segments a range has. Between two that are nowhere
-// there may be others of which nothing is known.
-func numberOf(r Range) string {
+// formatRangeCount formats the number of segments in a range. For lost segments it is a
+// lower bound: there may be unknown ones in between.
+func formatRangeCount(r segmentRange) string {
 	if r.Verdict == recovery.Lost.String() && r.Count > 1 {
 		return "at least " + strconv.Itoa(r.Count)
 	}
 	return strconv.Itoa(r.Count)
 }
 
-func eachSegment(target record.Target, name func(manager, library, text string) string) table {
-	t := table{head: []string{noun(target.Platform), "opened", "size", "state", "verdict", "why"}, right: []int{2}}
+func verboseSegmentTable(target record.Target, qualify func(manager, library, text string) string) table {
+	t := table{header: []string{segmentNoun(target.Platform), "opened", "size", "state", "verdict", "reason"}, rightAligned: []int{2}}
 	for _, s := range target.Segments {
 		t.rows = append(t.rows, []cell{
-			say(name(s.QueueManager, s.Library, s.Name)), say(cmp.Or(s.Opened, "-")), say(segmentSize(s.Bytes)),
-			say(s.State), tell(verdictTone(s.Verdict), s.Verdict), say(reasoned(s.Reason, s.Why)),
+			plain(qualify(s.QueueManager, s.Library, s.Name)), plain(cmp.Or(s.Opened, "-")), plain(segmentSize(s.Bytes)),
+			plain(s.State), styled(verdictTone(s.Verdict), s.Verdict), plain(formatReason(s.Reason, s.Why)),
 		})
 	}
 	return t
 }
 
-func severalManagers(target record.Target) bool {
+func hasSeveralManagers(target record.Target) bool {
 	for _, segment := range target.Segments {
 		if segment.QueueManager != target.Segments[0].QueueManager {
 			return true
@@ -73,10 +76,109 @@ func severalManagers(target record.Target) bool {
 	return false
 }
 
-// reasoned puts the slug, which can be searched for, before the sentence.
-func reasoned(reason, why string) string {
-	if reason == "" || why == "" {
-		return reason + why
+// formatReason joins a searchable reason code and its explanation.
+func formatReason(reason, explanation string) string {
+	if reason == "" || explanation == "" {
+		return reason + explanation
 	}
-	return reason + ": " + why
+	return reason + ": " + explanation
+}
+
+// commonLibrary returns the library shared by all of the target's segments, or "".
+func commonLibrary(target record.Target) string {
+	library := ""
+	for i, segment := range target.Segments {
+		if i > 0 && segment.Library != library {
+			return ""
+		}
+		library = segment.Library
+	}
+	return library
+}
+
+func verdictTone(verdict string) tone {
+	switch recovery.ParseVerdictKind(verdict) {
+	case recovery.Delete, recovery.ArchiveDelete, recovery.HoldBack:
+		return toneWarning
+	case recovery.Lost:
+		return toneError
+	case recovery.Archived, recovery.Archive:
+		return toneDim
+	default:
+		return toneGood
+	}
+}
+
+// segmentRange is a run of consecutive segments with the same queue manager, library,
+// verdict and reason.
+type segmentRange struct {
+	QueueManager string
+	Library      string
+	First, Last  string // names of the oldest and newest segment
+	From, To     int    // their indexes in the source slice, inclusive
+	Count        int    // To - From + 1
+	Bytes        int64  // total size
+	Verdict      string
+	Reason       string
+	Explanation  string
+	States       string // "saved", or "3 online, 5 saved" in order of first appearance
+}
+
+// segmentRanges partitions segments into the fewest ranges, preserving their order.
+func segmentRanges(segments []record.Segment) []segmentRange {
+	var ranges []segmentRange
+	from := 0
+	for i := range segments {
+		if i+1 == len(segments) || !inSameRange(segments[i], segments[i+1]) {
+			ranges = append(ranges, makeRange(segments, from, i))
+			from = i + 1
+		}
+	}
+	return ranges
+}
+
+func inSameRange(a, b record.Segment) bool {
+	return a.QueueManager == b.QueueManager && a.Library == b.Library &&
+		a.Verdict == b.Verdict && a.Reason == b.Reason && a.Why == b.Why
+}
+
+func makeRange(segments []record.Segment, from, to int) segmentRange {
+	oldest := segments[from]
+	r := segmentRange{
+		QueueManager: oldest.QueueManager, Library: oldest.Library,
+		First: oldest.Name, Last: segments[to].Name, From: from, To: to, Count: to - from + 1,
+		Verdict: oldest.Verdict, Reason: oldest.Reason, Explanation: oldest.Why,
+		States: summarizeStates(segments[from : to+1]),
+	}
+	for _, segment := range segments[from : to+1] {
+		r.Bytes += segment.Bytes
+	}
+	return r
+}
+
+func summarizeStates(segments []record.Segment) string {
+	var states []string
+	counts := map[string]int{}
+	for _, segment := range segments {
+		if counts[segment.State]++; !slices.Contains(states, segment.State) {
+			states = append(states, segment.State)
+		}
+	}
+	if len(states) == 1 {
+		return states[0]
+	}
+	for i, state := range states {
+		states[i] = fmt.Sprintf("%d %s", counts[state], state)
+	}
+	return strings.Join(states, ", ")
+}
+
+// Name returns "FIRST .. LAST", or a single name.
+func (r segmentRange) Name() string { return formatRange(r.First, r.Last) }
+
+func formatRange(first, last string) string {
+	if first == last {
+		return first
+	}
+	return first + " .. " + last
 }

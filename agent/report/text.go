@@ -1,30 +1,33 @@
 package report
 
-import "strings"
+import (
+	"strings"
 
-// indent is how far the content of a target stands to the right of its
-// heading.
+	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
+)
+
+// indent precedes the content of a section.
 const indent = "  "
 
-// renderText writes a document for a terminal: plain ASCII, no line wider
-// than the options say unless one word is, colours only when asked for.
+// renderText renders a document as plain ASCII. A line exceeds the width only if a single
+// word does.
 func renderText(d document, options Options) string {
 	p := &textPrinter{width: options.width(), colour: options.Colour}
 	for i, block := range d.blocks {
-		if i > 0 && p.apart(d.blocks[i-1], block) {
+		if i > 0 && p.needsBlankLine(d.blocks[i-1], block) {
 			p.out.WriteByte('\n')
 		}
 		switch b := block.(type) {
 		case heading:
 			p.heading(b)
-		case line:
+		case paragraph:
 			p.paragraph(b.cell)
 		case list:
 			p.list(b)
 		case table:
 			p.table(b)
-		case sheet:
-			p.sheet(b)
+		case propertyList:
+			p.properties(b)
 		case figure:
 			p.lines(b.lines)
 		}
@@ -32,15 +35,15 @@ func renderText(d document, options Options) string {
 	return p.out.String()
 }
 
-// apart tells whether an empty line is needed between two blocks: between
-// tables, and between the parts of a report that have no indent.
-func (p *textPrinter) apart(before, block any) bool {
+// needsBlankLine reports whether a blank line separates two blocks. It does between
+// tables, and between an unindented table and a paragraph.
+func (p *textPrinter) needsBlankLine(before, block any) bool {
 	_, afterTable := before.(table)
 	switch block.(type) {
 	case table:
 		return afterTable
-	case line:
-		return afterTable && p.inside == ""
+	case paragraph:
+		return afterTable && p.prefix == ""
 	default:
 		return false
 	}
@@ -50,18 +53,18 @@ type textPrinter struct {
 	out    strings.Builder
 	width  int
 	colour bool
-	inside string // the indent of where it is
+	prefix string // current indentation
 }
 
 func (p *textPrinter) lines(lines []string) {
 	for _, l := range lines {
-		p.out.WriteString(strings.TrimRight(p.inside+l, " ") + "\n")
+		p.out.WriteString(strings.TrimRight(p.prefix+l, " ") + "\n")
 	}
 }
 
 func (p *textPrinter) heading(h heading) {
-	p.inside = ""
-	text := wrap(ascii(h.text), p.width)
+	p.prefix = ""
+	text := plaintext.Wrap(plaintext.ASCII(h.text), p.width)
 	if h.level == 1 {
 		longest := 0
 		for _, l := range strings.Split(text, "\n") {
@@ -71,14 +74,14 @@ func (p *textPrinter) heading(h heading) {
 	}
 	p.out.WriteString("\n" + text + "\n")
 	if h.level > 1 {
-		p.inside = indent
+		p.prefix = indent
 	}
 }
 
 func (p *textPrinter) paragraph(c cell) {
-	text := wrap(ascii(c.text), p.width-len(p.inside))
+	text := plaintext.Wrap(plaintext.ASCII(c.text), p.width-len(p.prefix))
 	for _, l := range strings.Split(text, "\n") {
-		p.lines([]string{p.paint(l, c.tone)})
+		p.lines([]string{p.colorize(l, c.tone)})
 	}
 }
 
@@ -89,62 +92,68 @@ func (p *textPrinter) list(l list) {
 			if i == 0 {
 				lead = "* "
 			}
-			for _, text := range strings.Split(wrap(ascii(c.text), p.width-len(p.inside)-2), "\n") {
-				p.lines([]string{lead + p.paint(text, c.tone)})
+			for _, text := range strings.Split(plaintext.Wrap(plaintext.ASCII(c.text), p.width-len(p.prefix)-2), "\n") {
+				p.lines([]string{lead + p.colorize(text, c.tone)})
 				lead = "  "
 			}
 		}
 	}
 }
 
-// paint colours text that is safe and wrapped already.
-func (p *textPrinter) paint(text string, t tone) string {
-	codes := map[tone]string{good: "32", warn: "33", bad: "1;31", faint: "2"}
+// colorize adds colour to text that is already escaped and wrapped.
+func (p *textPrinter) colorize(text string, t tone) string {
+	codes := map[tone]string{toneGood: "32", toneWarning: "33", toneError: "1;31", toneDim: "2"}
 	if !p.colour || codes[t] == "" || text == "" {
 		return text
 	}
 	return "\x1b[" + codes[t] + "m" + text + "\x1b[0m"
 }
 
-// wrap breaks safe text at blanks into lines of at most width columns. A word
-// that is longer stays whole: it is a name or a statement, and half a name is
-// no use to anyone.
-func wrap(text string, width int) string {
-	if len(text) <= width && !strings.Contains(text, "  ") { // as most are
-		return strings.TrimSpace(text)
+// properties writes a property list. Entries that fit in half a line are arranged in two
+// columns, read downwards; longer ones follow.
+func (p *textPrinter) properties(s propertyList) {
+	p.paragraph(plain(s.title))
+	outer := p.prefix
+	p.prefix += indent
+	defer func() { p.prefix = outer }()
+
+	width, valueColumn := p.width-len(p.prefix), 0
+	for _, f := range s.properties {
+		valueColumn = max(valueColumn, len(plaintext.ASCII(f.name))+gutter)
 	}
-	var out strings.Builder
-	column := 0
-	for _, word := range words(text, width) {
-		switch {
-		case column == 0:
-		case column+1+len(word) > width:
-			out.WriteByte('\n')
-			column = 0
-		default:
-			out.WriteByte(' ')
-			column++
+	var short, long []string
+	for _, f := range s.properties {
+		lines := formatProperty(plaintext.ASCII(f.name), plaintext.ASCII(f.value), valueColumn, width)
+		if len(lines) == 1 && len(lines[0])+gutter <= width/2 {
+			short = append(short, lines[0])
+		} else {
+			long = append(long, lines...)
 		}
-		out.WriteString(word)
-		column += len(word)
 	}
-	return out.String()
+	left, right := short[:(len(short)+1)/2], short[(len(short)+1)/2:]
+	for i := range right {
+		left[i] = appendAt(left[i], width/2, right[i])
+	}
+	p.lines(left)
+	p.lines(long)
 }
 
-// words cuts text at its blanks, but keeps "FIRST .. LAST" in one piece where
-// a line has room for it, so that a search for the range finds it.
-func words(text string, width int) []string {
-	var result []string
-	fields := strings.Fields(text)
-	for i := 0; i < len(fields); i++ {
-		word := fields[i]
-		if i+2 < len(fields) && fields[i+1] == ".." {
-			if whole := strings.Join(fields[i:i+3], " "); len(whole) <= width {
-				word = whole
-				i += 2
-			}
+// formatProperty returns the lines of a property with the value starting at column. If a
+// word of the value does not fit there, the value goes below the name.
+func formatProperty(name, value string, column, width int) []string {
+	lines := strings.Split(plaintext.Wrap(value, width-column), "\n")
+	lead := name
+	for i, l := range lines {
+		if column+len(l) > width {
+			below := strings.ReplaceAll("\n"+plaintext.Wrap(value, width-len(indent)), "\n", "\n"+indent)
+			return strings.Split(name+below, "\n")
 		}
-		result = append(result, word)
+		lines[i], lead = appendAt(lead, column, l), ""
 	}
-	return result
+	return lines
+}
+
+// appendAt pads before to column and appends text.
+func appendAt(before string, column int, text string) string {
+	return before + strings.Repeat(" ", column-len(before)) + text
 }

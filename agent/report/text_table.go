@@ -3,54 +3,55 @@ package report
 import (
 	"slices"
 	"strings"
+
+	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
 
-// The columns of text tables. All text is ASCII by then, so a byte is a
-// column.
+// Table dimensions. Cells are ASCII when they are measured, so one byte is one column.
 const (
-	gutter    = 2  // between two columns
-	narrowest = 14 // the least that a column which shares room is given
-	widest    = 46 // the most that any other column takes: one z/OS data set name
+	gutter           = 2 // space between columns
+	minFlexibleWidth = 14
+	maxFixedWidth    = 46 // fits a quoted z/OS data set name
 )
 
-// table writes a table with a line under its head and no other, so that the
-// columns can be cut out with the tools of a terminal. A column for which there is
-// no room beside the others has lines of its own: see [textPrinter.beside].
+// table writes a table. It has no borders other than a rule under the header, so columns
+// can be extracted with command-line tools. Columns that do not fit are written on
+// separate lines; see [textPrinter.inlineColumns].
 func (p *textPrinter) table(t table) {
-	safe := make([][]cell, 0, len(t.rows)+1)
-	if len(t.head) > 0 {
-		safe = append(safe, row(t.head...))
+	escaped := make([][]cell, 0, len(t.rows)+1)
+	if len(t.header) > 0 {
+		escaped = append(escaped, row(t.header...))
 	}
 	for _, cells := range t.rows {
-		harmless := slices.Clone(cells)
-		for i := range harmless {
-			harmless[i].text = ascii(harmless[i].text)
+		escapedRow := slices.Clone(cells)
+		for i := range escapedRow {
+			escapedRow[i].text = plaintext.ASCII(escapedRow[i].text)
 		}
-		safe = append(safe, harmless)
+		escaped = append(escaped, escapedRow)
 	}
-	columns := p.beside(t, safe)
-	grid, rows := t.only(columns), only(safe, columns)
-	around := p.inside
-	if len(columns) < len(safe[0]) {
-		p.inside += indent
+	columns := p.inlineColumns(t, escaped)
+	grid, rows := t.selectColumns(columns), selectColumns(escaped, columns)
+	outer := p.prefix
+	if len(columns) < len(escaped[0]) {
+		p.prefix += indent
 	}
-	wrapped, widths := layOut(rows, p.shares(grid, rows))
-	within := p.inside
+	wrapped, widths := wrapCells(rows, p.columnLimits(grid, rows))
+	inner := p.prefix
 	for i, cells := range wrapped {
-		p.inside = around
-		p.aside(safe[i], columns, false)
-		p.inside = within
-		p.tableRow(cells, rows[i], widths, grid.right)
-		p.aside(safe[i], columns, true)
-		if i == 0 && len(t.head) > 0 {
-			p.lines([]string{strings.Repeat("-", taken(widths))})
+		p.prefix = outer
+		p.overflowCells(escaped[i], columns, false)
+		p.prefix = inner
+		p.tableRow(cells, rows[i], widths, grid.rightAligned)
+		p.overflowCells(escaped[i], columns, true)
+		if i == 0 && len(t.header) > 0 {
+			p.lines([]string{strings.Repeat("-", totalWidth(widths))})
 		}
 	}
-	p.inside = around
+	p.prefix = outer
 }
 
-// taken gives how wide columns are with what is between them.
-func taken(widths []int) int {
+// totalWidth returns the width of the columns including gutters.
+func totalWidth(widths []int) int {
 	total := -gutter
 	for _, width := range widths {
 		total += width + gutter
@@ -58,36 +59,36 @@ func taken(widths []int) int {
 	return total
 }
 
-// shares gives for each column the most that it may take: what its widest
-// cell needs, but for those columns that share what the others leave. Where
-// that is too little for their words, the others wrap too.
-func (p *textPrinter) shares(t table, rows [][]cell) []int {
+// columnLimits returns the maximum width of each column. A fixed column gets the width of
+// its widest cell and the flexible columns share the rest. If the rest is too narrow for
+// their words, fixed columns are wrapped too.
+func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
 	limits, words := measure(rows)
-	sharing := t.sharing
-	if len(sharing) == 0 {
-		sharing = []int{len(limits) - 1}
+	flexible := t.flexible
+	if len(flexible) == 0 {
+		flexible = []int{len(limits) - 1}
 	}
-	left := p.width - len(p.inside) - gutter*(len(limits)-1)
-	least := narrowest
+	remaining := p.width - len(p.prefix) - gutter*(len(limits)-1)
+	minWidth := minFlexibleWidth
 	for i := range limits {
-		if slices.Contains(sharing, i) {
-			least = max(least, min(words[i], 2*narrowest))
+		if slices.Contains(flexible, i) {
+			minWidth = max(minWidth, min(words[i], 2*minFlexibleWidth))
 			limits[i] = 0
 			continue
 		}
-		limits[i] = min(limits[i], widest)
-		left -= limits[i]
+		limits[i] = min(limits[i], maxFixedWidth)
+		remaining -= limits[i]
 	}
-	for left < least*len(sharing) && shrinkWidest(limits, words) {
-		left++
+	for remaining < minWidth*len(flexible) && shrinkWidest(limits, words) {
+		remaining++
 	}
-	for _, i := range sharing {
-		limits[i] = max(left/len(sharing), least)
+	for _, i := range flexible {
+		limits[i] = max(remaining/len(flexible), minWidth)
 	}
 	return limits
 }
 
-// measure gives the widest cell and the longest word of each column.
+// measure returns the width of the widest cell and of the longest word in each column.
 func measure(rows [][]cell) (cells, words []int) {
 	cells, words = make([]int, len(rows[0])), make([]int, len(rows[0]))
 	for _, r := range rows {
@@ -101,8 +102,8 @@ func measure(rows [][]cell) (cells, words []int) {
 	return cells, words
 }
 
-// shrinkWidest takes one column of room from the widest one that would still
-// hold its words, and tells whether there was one.
+// shrinkWidest narrows by one the widest column that is wider than its longest word. It
+// reports whether there was such a column.
 func shrinkWidest(limits, words []int) bool {
 	at := -1
 	for i, limit := range limits {
@@ -116,14 +117,14 @@ func shrinkWidest(limits, words []int) bool {
 	return at >= 0
 }
 
-// layOut wraps every cell within its column's limit, and gives the widths
-// that the columns really take.
-func layOut(rows [][]cell, limits []int) (wrapped [][][]string, widths []int) {
+// wrapCells wraps every cell to its column's limit and returns the resulting column
+// widths.
+func wrapCells(rows [][]cell, limits []int) (wrapped [][][]string, widths []int) {
 	widths = make([]int, len(limits))
 	for _, cells := range rows {
 		lines := make([][]string, len(cells))
 		for i, c := range cells {
-			lines[i] = strings.Split(wrap(c.text, limits[i]), "\n")
+			lines[i] = strings.Split(plaintext.Wrap(c.text, limits[i]), "\n")
 			for _, l := range lines[i] {
 				widths[i] = max(widths[i], len(l))
 			}
@@ -133,7 +134,7 @@ func layOut(rows [][]cell, limits []int) (wrapped [][][]string, widths []int) {
 	return wrapped, widths
 }
 
-// tableRow writes one row, which takes as many lines as its longest cell.
+// tableRow writes one row, which is as high as its tallest cell.
 func (p *textPrinter) tableRow(cells [][]string, tones []cell, widths, right []int) {
 	height := 0
 	for _, lines := range cells {
@@ -147,12 +148,83 @@ func (p *textPrinter) tableRow(cells [][]string, tones []cell, widths, right []i
 				text = lines[y]
 			}
 			blanks := strings.Repeat(" ", widths[i]-len(text))
-			painted := p.paint(text, tones[i].tone)
+			painted := p.colorize(text, tones[i].tone)
 			if slices.Contains(right, i) {
 				painted, blanks = blanks+painted, ""
 			}
 			out.WriteString(painted + blanks + strings.Repeat(" ", gutter))
 		}
 		p.lines([]string{out.String()})
+	}
+}
+
+// inlineColumns returns the indexes of the columns that are printed side by side. If the
+// table does not fit without splitting words, as when a row has two z/OS data set names,
+// the widest columns are removed until it does. Their cells are printed on separate
+// lines.
+func (p *textPrinter) inlineColumns(t table, rows [][]cell) []int {
+	columns := make([]int, len(rows[0]))
+	for i := range columns {
+		columns[i] = i
+	}
+	_, words := measure(rows)
+	for len(columns) > 1 && !p.fits(t.selectColumns(columns), selectColumns(rows, columns), len(columns) < len(words)) {
+		widest := 0
+		for i, column := range columns {
+			if words[column] > words[columns[widest]] {
+				widest = i
+			}
+		}
+		columns = slices.Delete(columns, widest, widest+1)
+	}
+	return columns
+}
+
+// fits reports whether a table fits the line width, with an extra indent if indented is
+// set.
+func (p *textPrinter) fits(t table, rows [][]cell, indented bool) bool {
+	inner := *p
+	if indented {
+		inner.prefix += indent
+	}
+	_, widths := wrapCells(rows, inner.columnLimits(t, rows))
+	return totalWidth(widths) <= inner.width-len(inner.prefix)
+}
+
+// selectColumns returns the layout, without rows, of a table reduced to the given
+// columns.
+func (t table) selectColumns(columns []int) table {
+	remap := func(all []int) (found []int) {
+		for i, column := range columns {
+			if slices.Contains(all, column) {
+				found = append(found, i)
+			}
+		}
+		return found
+	}
+	return table{rightAligned: remap(t.rightAligned), flexible: remap(t.flexible)}
+}
+
+// selectColumns returns rows reduced to the given columns.
+func selectColumns(rows [][]cell, columns []int) [][]cell {
+	found := make([][]cell, len(rows))
+	for i, cells := range rows {
+		for _, column := range columns {
+			found[i] = append(found[i], cells[column])
+		}
+	}
+	return found
+}
+
+// overflowCells writes the cells of a row that are not in the inline columns. With below
+// set it writes those after the last inline column, otherwise the rest.
+func (p *textPrinter) overflowCells(cells []cell, columns []int, below bool) {
+	for i, c := range cells {
+		if slices.Contains(columns, i) || i > slices.Max(columns) != below || c.text == "" {
+			continue
+		}
+		for _, l := range strings.Split(plaintext.Wrap(c.text, p.width-len(p.prefix)), "\n") {
+			p.lines([]string{p.colorize(l, c.tone)})
+		}
 	}
 }

@@ -6,71 +6,99 @@ import (
 	"strconv"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// totalsTable sums what a plan decided; storeless says that no store takes what
-// is to be saved.
-func totalsTable(t record.Totals, noun string, storeless bool) table {
+// totalsTable summarizes a plan. noStore is set if no store is available for archiving.
+func totalsTable(t record.Totals, noun string, noStore bool) table {
 	saved := strconv.Itoa(t.Archive)
-	if storeless && t.Archive > 0 {
-		saved += ", none as long as no store takes them"
+	if noStore && t.Archive > 0 {
+		saved += " (blocked: no store available)"
 	}
 	rows := [][]cell{
-		row("on the system", count(t.Segments, noun)),
-		row("may go", fmt.Sprintf("%d, which frees %s", t.Delete-t.Waiting, exactSize(t.BytesFreed-t.BytesWaiting))),
+		row("on the system", humanize.Count(t.Segments, noun)),
+		row("eligible for deletion", fmt.Sprintf("%d, freeing %s", t.Delete-t.Waiting, exactSize(t.BytesFreed-t.BytesWaiting))),
 	}
 	if t.Waiting > 0 {
-		rows = append(rows, []cell{say("wait for a store"), tell(warn, fmt.Sprintf("%d, which would free %s", t.Waiting, exactSize(t.BytesWaiting)))})
+		rows = append(rows, []cell{plain("waiting for a store"), styled(toneWarning, fmt.Sprintf("%d, which would free %s", t.Waiting, exactSize(t.BytesWaiting)))})
 	}
 	rows = append(rows, [][]cell{
-		row("saved first, or only saved", saved),
+		row("to archive", saved),
 		row("kept", strconv.Itoa(t.Keep)),
 		row("held", strconv.Itoa(t.Hold)),
-		row("stays on the system", exactSize(t.BytesKept+t.BytesWaiting)),
+		row("space still in use", exactSize(t.BytesKept+t.BytesWaiting)),
 	}...)
 	if t.Archived > 0 {
-		rows = append(rows, row("needed, only in a store", strconv.Itoa(t.Archived)))
+		rows = append(rows, row("required, in store only", strconv.Itoa(t.Archived)))
 	}
 	if t.Lost > 0 {
-		rows = append(rows, []cell{say("needed, nowhere"), tell(verdictTone(recovery.Lost.String()), "at least "+strconv.Itoa(t.Lost))})
+		rows = append(rows, []cell{plain("required but missing"), styled(verdictTone(recovery.Lost.String()), "at least "+strconv.Itoa(t.Lost))})
 	}
 	return table{rows: rows}
 }
 
-// lastPlanLine says that the totals are those of the last plan, where a run that
-// planned again, after images, had let more go before: what was read back would
-// contradict them.
-func lastPlanLine(d *document, targets []record.Target) {
+// addReplanNote points out that the totals cover only the last plan if the run deleted
+// segments and then planned again after recording media images. Without the note, the
+// totals would seem to contradict the verification.
+func addReplanNote(d *document, targets []record.Target) {
 	if slices.ContainsFunc(targets, func(t record.Target) bool { return t.ReadBack != nil && t.ReadBack.Deleted > t.Totals.Delete }) {
-		d.line(say("Of the last plan that this run made. What it let go before that plan is not in here, but in what was read back."))
+		d.addParagraph(plain("These totals cover only the last plan of this run. Earlier deletions are counted in the verification section."))
 	}
 }
 
-// grandTotals sums over the targets, where that makes sense: plans that are
-// alternatives to each other free the same bytes only once.
-func grandTotals(d *document, record record.Record, all []group) {
-	if len(all) < 2 || allBesideLogs(record.Targets) {
+// addGrandTotals adds the totals over all targets, unless there are alternative plans,
+// which would count the same space more than once.
+func addGrandTotals(d *document, rec record.Record, groups []summary.Group) {
+	if len(groups) < 2 || allNonLog(rec.Targets) {
 		return
 	}
-	d.heading(1, "All targets together")
-	for _, g := range all {
-		if g.alternatives() {
-			d.line(say("No sum is given: several policies were planned for one target, and their plans are alternatives."))
+	d.addHeading(1, "Totals for all targets")
+	for _, g := range groups {
+		if g.HasAlternatives() {
+			d.addParagraph(plain("No totals: several policies were planned for one target, and their plans are alternatives."))
 			return
 		}
 	}
-	lastPlanLine(d, record.Targets)
-	d.table(totalsTable(record.Totals, nounOf(record.Targets), false))
+	addReplanNote(d, rec.Targets)
+	d.addTable(totalsTable(rec.Totals, commonNoun(rec.Targets), false))
 }
 
-// nounOf gives what all the targets call a log piece, "segment" where they call
-// it by several names.
-func nounOf(targets []record.Target) string {
+// commonNoun returns the term for a log segment that all targets share, or "segment".
+func commonNoun(targets []record.Target) string {
 	for _, target := range targets {
-		if noun(target.Platform) != noun(targets[0].Platform) {
-			return noun("")
+		if segmentNoun(target.Platform) != segmentNoun(targets[0].Platform) {
+			return segmentNoun("")
 		}
 	}
-	return noun(targets[0].Platform)
+	return segmentNoun(targets[0].Platform)
+}
+
+// lacksStore reports whether the target has no usable store to archive to.
+func lacksStore(target record.Target) bool {
+	return slices.ContainsFunc(target.Findings, func(f finding.Finding) bool {
+		return f.Code == finding.StoreNotConfigured || f.Code == finding.StoreUnfit
+	})
+}
+
+// sizesNote defines the units used in text and Markdown reports.
+const sizesNote = "Sizes: 1 KiB is 1024 bytes, 1 MiB is 1024 KiB, 1 GiB is 1024 MiB, 1 TiB is 1024 GiB."
+
+// exactSize formats a size followed by the exact number of bytes.
+func exactSize(bytes int64) string {
+	if bytes > -1<<10 && bytes < 1<<10 {
+		return fmt.Sprintf("%d bytes", bytes)
+	}
+	return fmt.Sprintf("%s (%d bytes)", humanize.Bytes(bytes), bytes)
+}
+
+// segmentSize formats the size of a segment. Segments are never empty, so 0 means that
+// the size is unknown or the segment is not on the system.
+func segmentSize(bytes int64) string {
+	if bytes == 0 {
+		return "-"
+	}
+	return humanize.Bytes(bytes)
 }

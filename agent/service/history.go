@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
@@ -142,12 +142,12 @@ func (r *RunSummary) addResults(ctx context.Context, l *ledger.Ledger) error {
 
 // CountRestored counts the segments in the record of a restore.
 func CountRestored(targets ...record.Target) *RestoreCounts {
-	counts := &RestoreCounts{Noun: report.Noun("")}
+	counts := &RestoreCounts{Noun: mq.Platform("").Piece()}
 	for i, t := range targets {
-		if noun := report.Noun(t.Platform); i == 0 || noun == counts.Noun {
+		if noun := mq.Platform(t.Platform).Piece(); i == 0 || noun == counts.Noun {
 			counts.Noun = noun
 		} else {
-			counts.Noun = report.Noun("")
+			counts.Noun = mq.Platform("").Piece()
 		}
 		for _, a := range t.Actions {
 			switch plugins.State(a.Outcome) {

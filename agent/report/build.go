@@ -1,0 +1,205 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// buildDocument builds the text and Markdown report. The banner, which states whether
+// anything was changed, is both its first and its last line.
+func buildDocument(rec record.Record, options Options) document {
+	var d document
+	d.addParagraph(banner(rec))
+	d.addList(highlights(rec))
+	if len(rec.Targets) == 0 && len(rec.Run.Skipped) == 0 {
+		d.addParagraph(styled(toneWarning, "No targets: no policy task matched a target, so nothing was inspected or planned."))
+	}
+	all := summary.GroupTargets(rec.Targets)
+	for _, g := range all {
+		if g.HasAlternatives() {
+			addComparison(&d, g)
+		}
+	}
+	for _, g := range all {
+		for _, plan := range g.Plans {
+			addTarget(&d, plan, options)
+		}
+	}
+	addGrandTotals(&d, rec, all)
+	addRunInfo(&d, rec.Run, options)
+	d.addParagraph(banner(rec))
+	return d
+}
+
+// banner states whether the run changed anything and which targets are simulated.
+func banner(rec record.Record) cell {
+	b := changeSummary(rec)
+	if names := rec.Run.Simulated; len(names) > 0 {
+		b.text += " SIMULATED: " + strings.Join(names, ", ") + "."
+	}
+	return b
+}
+
+// changeSummary states whether the run changed anything. The outcomes of the actions take
+// precedence over the record's DryRun flag.
+func changeSummary(rec record.Record) cell {
+	states, alerts := map[plugins.State]int{}, 0
+	total := 0
+	for _, target := range rec.Targets {
+		for _, action := range target.Actions {
+			states[summary.Outcome(action)]++
+			total++
+			if plugins.Kind(action.Kind) == plugins.KindAlert && summary.Outcome(action) == plugins.Done {
+				alerts++
+			}
+		}
+	}
+	attempted := total - states[plugins.Planned] - states[plugins.Skipped]
+	switch {
+	case rec.DryRun && attempted == 0:
+		return styled(toneGood, "DRY RUN: nothing was changed on any system.")
+	case rec.DryRun:
+		return styled(toneError, fmt.Sprintf("NOT A DRY RUN: the record is marked as a dry run, but %s reached a system.", humanize.Count(attempted, "action")))
+	case total == 0:
+		return styled(toneWarning, "APPLY: this run was allowed to change systems; there was nothing to do and nothing was changed.")
+	}
+	parts := []string{fmt.Sprintf("%d done", states[plugins.Done])}
+	for _, state := range []plugins.State{plugins.Failed, plugins.Unknown, plugins.Pending, plugins.Retry, plugins.Skipped, plugins.Planned} {
+		if n := states[state]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, outcomeLabel(state)))
+		}
+	}
+	return styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", applyEffect(states, states[plugins.Done]-alerts), humanize.Count(total, "action"), strings.Join(parts, ", ")))
+}
+
+// applyEffect describes the effect of an apply. done is the number of completed actions
+// other than alerts. A failed action is assumed to have changed nothing; one with an
+// unknown outcome may have.
+func applyEffect(states map[plugins.State]int, done int) string {
+	unresolved := states[plugins.Unknown] + states[plugins.Pending] + states[plugins.Retry]
+	switch {
+	case done > 0:
+		return "APPLY: this run changed systems."
+	case unresolved > 0:
+		return fmt.Sprintf("APPLY: this run may have changed systems: the outcome of %s is unknown.", humanize.Count(unresolved, "action"))
+	case states[plugins.Failed] > 0:
+		return "APPLY: no known changes: all attempted changes failed."
+	default:
+		return "APPLY: this run was allowed to change systems; nothing was changed."
+	}
+}
+
+func outcomeLabel(state plugins.State) string {
+	switch state {
+	case plugins.Unknown:
+		return "with unknown outcome"
+	case plugins.Planned:
+		return "not started"
+	case plugins.Retry:
+		return "to be retried"
+	default:
+		return string(state)
+	}
+}
+
+// highlights lists the problems that are shown at the top of the report.
+func highlights(rec record.Record) [][]cell {
+	var items [][]cell
+	for _, s := range rec.Run.Skipped {
+		items = append(items, []cell{styled(toneWarning, fmt.Sprintf("%s, task %s: SKIPPED: %s.", s.Target, s.Task, s.Why))})
+	}
+	add := func(t tone, target record.Target, text string) {
+		items = append(items, []cell{styled(t, fmt.Sprintf("%s, policy %s: %s", target.Name, target.Policy, text))})
+	}
+	for _, target := range rec.Targets {
+		if target.Error != "" {
+			add(toneError, target, summary.FailureLabel(target)+".")
+		}
+		if n := summary.CountCritical(target); n > 0 {
+			add(toneError, target, fmt.Sprintf("CRITICAL: %s: %s.", humanize.Count(n, "critical finding"), strings.Join(criticalCodes(target), ", ")))
+		}
+		for _, o := range outlooks(target) {
+			if target.Error == "" && o.isViolated() {
+				add(toneError, target, fmt.Sprintf("RECOVERY GUARANTEE NOT MET: %s: guaranteed %s, expected %s.", o.name, o.guaranteed, o.expected.Ready))
+			}
+		}
+		if t := target.Totals; t.Waiting > 0 {
+			add(toneWarning, target, fmt.Sprintf("NO STORE is available for archiving: only %d of %s can be deleted.", t.Delete-t.Waiting, humanize.Count(t.Delete, segmentNoun(target.Platform))))
+		}
+		for _, f := range target.Findings {
+			if f.Code == finding.OptInRequired {
+				add(toneWarning, target, "NOT RUN: "+strings.TrimPrefix(f.Text, target.Name+": "))
+			}
+		}
+		if n := len(target.Unanswered); n > 0 {
+			add(toneWarning, target, "missing data: no response to "+humanize.Count(n, "query")+".")
+		}
+		switch n := countCustomActions(target); {
+		case n > 0:
+			add(toneWarning, target, fmt.Sprintf("%s planned: the deletion guard does not check custom actions.", humanize.Count(n, "custom action")))
+		case slices.Contains(target.Allow, string(plugins.KindCustom)): // a later planning round may add one
+			add(toneWarning, target, fmt.Sprintf("the task allows plugin %s to run custom actions: the deletion guard does not check custom actions.", target.Plugin))
+		}
+	}
+	return items
+}
+
+func criticalCodes(target record.Target) []string {
+	var codes []string
+	seen := map[finding.Code]bool{}
+	for _, f := range target.Findings {
+		if f.Severity >= finding.Critical && !seen[f.Code] {
+			seen[f.Code] = true
+			codes = append(codes, string(f.Code))
+		}
+	}
+	return codes
+}
+
+func countCustomActions(target record.Target) int {
+	n := 0
+	for _, action := range target.Actions {
+		if action.Kind == string(plugins.KindCustom) {
+			n++
+		}
+	}
+	return n
+}
+
+// addRunInfo identifies the run and the plugins it used.
+func addRunInfo(d *document, run record.Run, options Options) {
+	d.addHeading(1, "About this run")
+	d.addTable(table{rows: [][]cell{
+		row("run", cmp.Or(run.ID, "(not recorded)")), row("mode", run.Mode), row("outcome", run.Outcome),
+		row("started", run.Started), row("finished", run.Finished), row("host", run.Host),
+	}})
+	var origin [][]cell
+	if run.Key != "" {
+		due := run.Key
+		if run.Late {
+			due += ", late: catching up on a missed run"
+		}
+		origin = append(origin, row("due", due))
+	}
+	if run.Plan != "" {
+		origin = append(origin, row("saved plan", run.Plan))
+	}
+	d.addTable(table{rows: origin})
+	var rows [][]cell
+	for _, p := range run.Plugins {
+		hash := p.SHA256
+		if !options.Verbose && len(hash) > 16 {
+			hash = hash[:16] + ".."
+		}
+		rows = append(rows, row(p.Name, p.Version, hash))
+	}
+	d.addTable(table{header: []string{"plugin", "version", "SHA-256"}, rows: rows})
+}

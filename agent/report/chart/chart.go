@@ -1,0 +1,33 @@
+// Package chart draws the charts of a run record as ASCII art. Each function returns
+// lines that are already escaped.
+package chart
+
+import (
+	"strings"
+	"time"
+)
+
+// nameWidth is the maximum width of a name in a chart. Longer names are truncated on the
+// left.
+const nameWidth = 19
+
+// label places symbol at column and text to its right or, if it does not fit there, to
+// its left.
+func label(column int, symbol, text string, width int) string {
+	if column+2+len(text) <= width {
+		return strings.Repeat(" ", column) + symbol + " " + text
+	}
+	if start := column - 1 - len(text); start >= 0 {
+		return strings.Repeat(" ", start) + text + " " + symbol
+	}
+	return strings.Repeat(" ", column) + symbol
+}
+
+func trimRight(lines []string) []string {
+	for i := range lines {
+		lines[i] = strings.TrimRight(lines[i], " ")
+	}
+	return lines
+}
+
+func formatMinute(t time.Time) string { return t.Format("2006-01-02 15:04") }

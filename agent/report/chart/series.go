@@ -1,0 +1,247 @@
+package chart
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
+)
+
+// A series chart plots measured values, the forecast with its prediction interval
+// and any limits over time:
+//
+//	4000 |--------------------------::::--
+//	     |                      ::::oooo::
+//	2000 |         ** ** ***::oooo::::
+//	     |   *** **  *  *   :::
+//	   0 +--------------------------------
+//	     2026-05-14        2026-05-28
+
+// seriesRows is the height of the plot area.
+const seriesRows = 11
+
+// sample is a series value with its parsed time.
+type sample struct {
+	at    time.Time
+	value record.Value
+}
+
+// forecast returns the prediction interval. For a measured value ok is false.
+func (r sample) forecast() (low, high float64, ok bool) {
+	if r.value.Low == nil || r.value.High == nil {
+		return r.value.Value, r.value.Value, false
+	}
+	return min(*r.value.Low, *r.value.High), max(*r.value.Low, *r.value.High), true
+}
+
+// parseSamples returns the values that have a valid time, oldest first.
+func parseSamples(ch record.Picture) []sample {
+	var list []sample
+	for _, v := range ch.Values {
+		if at, err := time.Parse(time.RFC3339, v.At); err == nil {
+			list = append(list, sample{at, v})
+		}
+	}
+	slices.SortStableFunc(list, func(a, b sample) int { return a.at.Compare(b.at) })
+	return list
+}
+
+// plot is the character grid of a series chart.
+type plot struct {
+	cells      [][]byte // by row, top first
+	low, high  float64
+	first      time.Time
+	span       float64 // seconds
+	columns    int
+	labelWidth int
+}
+
+// Series draws a series chart in at most width columns. It returns nil if no value has a
+// valid time.
+func Series(ch record.Picture, width int) []string {
+	list := parseSamples(ch)
+	if len(list) == 0 {
+		return nil
+	}
+	p := newPlot(ch, list, width)
+	for _, limit := range ch.Limits {
+		for column := range p.columns {
+			p.set(column, limit.Value, '-')
+		}
+	}
+	p.fillInterval(list)
+	for _, r := range list {
+		if _, _, forecast := r.forecast(); forecast {
+			p.set(p.column(r.at), r.value.Value, 'o')
+		}
+	}
+	for _, r := range list {
+		if _, _, forecast := r.forecast(); !forecast {
+			p.set(p.column(r.at), r.value.Value, '*')
+		}
+	}
+	lines := append(p.lines(), p.timeLabels(list)...)
+	lines = append(lines, "")
+	for _, note := range seriesNotes(ch, list) {
+		lines = append(lines, strings.Split(plaintext.Wrap(note, width), "\n")...)
+	}
+	return trimRight(lines)
+}
+
+func newPlot(ch record.Picture, list []sample, width int) plot {
+	p := plot{first: list[0].at, low: list[0].value.Value, high: list[0].value.Value}
+	p.span = max(float64(list[len(list)-1].at.Unix()-p.first.Unix()), 1)
+	include := func(v float64) { p.low, p.high = min(p.low, v), max(p.high, v) }
+	include(0)
+	for _, r := range list {
+		low, high, _ := r.forecast()
+		include(low)
+		include(high)
+	}
+	for _, limit := range ch.Limits {
+		include(limit.Value)
+	}
+	if !(p.high-p.low > 0) || math.IsInf(p.high-p.low, 0) {
+		p.high = p.low + 1
+	}
+	p.labelWidth = max(len(formatValue(p.low)), len(formatValue(p.high)), len(formatValue(p.middle())))
+	p.columns = max(width-p.labelWidth-2, 10)
+	for range seriesRows {
+		p.cells = append(p.cells, []byte(strings.Repeat(" ", p.columns)))
+	}
+	return p
+}
+
+func (p *plot) middle() float64 { return p.low + (p.high-p.low)/2 }
+
+func (p *plot) column(at time.Time) int {
+	fraction := float64(at.Unix()-p.first.Unix()) / p.span
+	return min(max(int(fraction*float64(p.columns-1)+0.5), 0), p.columns-1)
+}
+
+func (p *plot) row(value float64) int {
+	fraction := (value - p.low) / (p.high - p.low)
+	if !(fraction >= 0) { // also catches NaN
+		fraction = 0
+	}
+	return seriesRows - 1 - int(min(fraction, 1)*(seriesRows-1)+0.5)
+}
+
+func (p *plot) set(column int, value float64, char byte) { p.cells[p.row(value)][column] = char }
+
+// fillInterval shades the prediction interval, starting at the last measured value.
+func (p *plot) fillInterval(list []sample) {
+	for i := 1; i < len(list); i++ {
+		if _, _, forecast := list[i].forecast(); !forecast {
+			continue
+		}
+		lowFrom, highFrom, _ := list[i-1].forecast()
+		lowTo, highTo, _ := list[i].forecast()
+		from, to := p.column(list[i-1].at), p.column(list[i].at)
+		for column := from; column <= to; column++ {
+			fraction := 1.0
+			if to > from {
+				fraction = float64(column-from) / float64(to-from)
+			}
+			bottom, top := p.row(lowFrom+fraction*(lowTo-lowFrom)), p.row(highFrom+fraction*(highTo-highFrom))
+			for row := top; row <= bottom; row++ {
+				p.cells[row][column] = ':'
+			}
+		}
+	}
+}
+
+func (p *plot) lines() []string {
+	var lines []string
+	for row, cells := range p.cells {
+		label, edge := "", "|"
+		switch row {
+		case 0:
+			label = formatValue(p.high)
+		case seriesRows / 2:
+			label = formatValue(p.middle())
+		case seriesRows - 1:
+			label, edge = formatValue(p.low), "+"
+		}
+		lines = append(lines, fmt.Sprintf("%*s %s%s", p.labelWidth, label, edge, cells))
+	}
+	return lines
+}
+
+// timeLabels returns the lines below the plot: the start and end times and, if a forecast
+// follows, a marker at the last measurement.
+func (p *plot) timeLabels(list []sample) []string {
+	left := strings.Repeat(" ", p.labelWidth+1)
+	first, last := formatMinute(list[0].at), formatMinute(list[len(list)-1].at)
+	if len(first)+len(last)+2 > p.columns+1 {
+		return []string{left + first}
+	}
+	ends := left + first + strings.Repeat(" ", p.columns+1-len(first)-len(last)) + last
+	now, ok := lastMeasured(list)
+	if !ok || now.at.Equal(list[len(list)-1].at) {
+		return []string{ends}
+	}
+	width := p.labelWidth + 2 + p.columns
+	return []string{label(p.labelWidth+2+p.column(now.at), "^", "last measurement", width), ends}
+}
+
+func lastMeasured(list []sample) (sample, bool) {
+	for _, r := range slices.Backward(list) {
+		if _, _, forecast := r.forecast(); !forecast {
+			return r, true
+		}
+	}
+	return sample{}, false
+}
+
+// seriesNotes returns the legend and the last measured and forecast values.
+func seriesNotes(ch record.Picture, list []sample) []string {
+	unit := strings.TrimSpace(" " + plaintext.TruncateLeft(plaintext.ASCII(ch.Unit), nameWidth))
+	withUnit := func(v float64) string { return strings.TrimSpace(formatValue(v) + " " + unit) }
+	legendItems := []string{"* measured"}
+	last := list[len(list)-1]
+	low, high, forecast := last.forecast()
+	if forecast {
+		legendItems = append(legendItems, "o forecast", ": prediction interval")
+	}
+	for _, limit := range ch.Limits {
+		legendItems = append(legendItems, "- "+cmp.Or(plaintext.ASCII(limit.Name), "limit")+" at "+withUnit(limit.Value))
+	}
+	notes := []string{strings.Join(legendItems, ";  ")}
+	if now, ok := lastMeasured(list); ok {
+		notes = append(notes, fmt.Sprintf("Last measured: %s at %s.", withUnit(now.value.Value), formatMinute(now.at)))
+	}
+	if forecast {
+		notes = append(notes, fmt.Sprintf("Forecast for %s: %s, between %s and %s.", formatMinute(last.at), withUnit(last.value.Value), withUnit(low), withUnit(high)))
+	}
+	return notes
+}
+
+// formatValue formats a number compactly. From ten million on it uses the suffixes M, G,
+// T, P and E.
+func formatValue(v float64) string {
+	suffix := ""
+	if math.Abs(v) >= 1e7 {
+		v, suffix = v/1e6, "M"
+		for _, next := range []string{"G", "T", "P", "E"} {
+			if math.Abs(v) < 1e4 {
+				break
+			}
+			v, suffix = v/1e3, next
+		}
+	}
+	switch size := math.Abs(v); {
+	case size >= 1e7:
+		return strconv.FormatFloat(v, 'e', 2, 64) + suffix
+	case size >= 100:
+		return strconv.FormatFloat(v, 'f', 0, 64) + suffix
+	default:
+		return strconv.FormatFloat(v, 'g', 4, 64) + suffix
+	}
+}

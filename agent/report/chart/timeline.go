@@ -1,0 +1,361 @@
+package chart
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// A timeline shows a chain of segments from oldest to newest, under the times at
+// which they were opened. Recovery points are marked below the line, and # marks the
+// cutoff, before which segments are eligible for deletion:
+//
+//	10:16:01    11:35:52    12:46:49    14:02:04
+//	AMQA0001    AMQA0002    AMQA0003    AMQA0004
+//	|...........|...........#===========|=======>
+//	                           ^ media 13:09:07
+
+// slot is one position on the timeline: a segment or a run of omitted segments.
+type slot struct {
+	point      record.Dot
+	index      int // index in the chart's points; for omitted segments, that of the first
+	omitted    int // number of omitted segments; if not 0, only point.Verdict is set
+	nextOpened string
+}
+
+// buildSlots returns a slot for each point of the chart and one for each gap where the
+// chart omits segments. The size of a gap is taken from segments.
+func buildSlots(ch record.Picture, segments []record.Segment) []slot {
+	index := make(map[string]int, len(ch.Points)) // position in segments by name, or -1
+	for _, point := range ch.Points {
+		index[point.Name] = -1
+	}
+	for i := range segments {
+		if _, shown := index[segments[i].Name]; shown {
+			index[segments[i].Name] = i
+		}
+	}
+	var result []slot
+	for i, point := range ch.Points {
+		if i > 0 {
+			previous, current := ch.Points[i-1], point
+			a, b := index[previous.Name], index[current.Name]
+			if missing := b - a - 1; a >= 0 && b >= 0 && missing > 0 && missing <= ch.Hidden {
+				gap := slot{point: record.Dot{Verdict: commonVerdict(segments[a+1 : b])}, index: i, omitted: missing}
+				result = append(result, gap)
+			} else {
+				result[len(result)-1].nextOpened = current.At
+			}
+		}
+		result = append(result, slot{point: point, index: i})
+	}
+	return result
+}
+
+// commonVerdict returns the verdict shared by all segments, or "".
+func commonVerdict(segments []record.Segment) string {
+	for _, segment := range segments {
+		if segment.Verdict != segments[0].Verdict {
+			return ""
+		}
+	}
+	return segments[0].Verdict
+}
+
+// collapse omits the middle of long runs with the same verdict so that at most limit
+// slots remain. The ends, the cutoff and marked slots are always kept, even if they
+// exceed the limit.
+func collapse(all []slot, ch record.Picture, limit int) []slot {
+	if len(all) <= limit {
+		return all
+	}
+	marked := map[int]bool{0: true, len(ch.Points) - 1: true, ch.Cut: true, ch.Cut - 1: true}
+	for _, mark := range ch.Marks {
+		marked[mark.Point] = true
+	}
+	same := func(i, j int) bool {
+		return i >= 0 && j < len(all) && all[i].point.Verdict == all[j].point.Verdict
+	}
+	withRunEnds := fold(all, func(i int) bool {
+		return marked[all[i].index] && all[i].omitted == 0 || !same(i-1, i) || !same(i, i+1)
+	})
+	if len(withRunEnds) <= limit {
+		return withRunEnds
+	}
+	return fold(all, func(i int) bool { return marked[all[i].index] && all[i].omitted == 0 })
+}
+
+// fold merges each run of two or more slots for which keep is false into one slot.
+func fold(all []slot, keep func(int) bool) []slot {
+	var result []slot
+	for i := 0; i < len(all); {
+		j := i
+		for j < len(all) && !keep(j) {
+			j++
+		}
+		switch {
+		case j == i:
+			result = append(result, all[i])
+			i++
+		case j == i+1:
+			result = append(result, all[i])
+			i = j
+		default:
+			result = append(result, merge(all[i:j]))
+			i = j
+		}
+	}
+	for i := range result {
+		if i+1 < len(result) && result[i+1].omitted > 0 {
+			result[i].nextOpened = ""
+		}
+	}
+	return result
+}
+
+func merge(run []slot) slot {
+	merged := slot{point: record.Dot{Verdict: run[0].point.Verdict}, index: run[0].index}
+	for _, s := range run {
+		merged.omitted += max(s.omitted, 1)
+		if s.point.Verdict != merged.point.Verdict {
+			merged.point.Verdict = ""
+		}
+	}
+	return merged
+}
+
+// lineStyle is the character that draws a verdict, with its legend text.
+type lineStyle struct {
+	char    string
+	meaning string
+}
+
+// mixedStyle draws omitted segments with different verdicts.
+var mixedStyle = lineStyle{"-", "mixed verdicts"}
+
+func styleFor(verdict string) lineStyle {
+	switch verdict {
+	case recovery.Delete.String():
+		return lineStyle{".", "eligible for deletion"}
+	case recovery.ArchiveDelete.String():
+		return lineStyle{"o", "archive, then delete"}
+	case recovery.Archive.String():
+		return lineStyle{"+", "archive and keep"}
+	case recovery.HoldBack.String():
+		return lineStyle{"~", "held"}
+	case recovery.Archived.String():
+		return lineStyle{":", "required, in store only"}
+	case recovery.Lost.String():
+		return lineStyle{"!", "required but missing"}
+	case recovery.Keep.String():
+		return lineStyle{"=", "keep"}
+	default:
+		return mixedStyle
+	}
+}
+
+// legend explains the line styles that were used.
+func legend(drawn []slot) string {
+	var parts []string
+	seen := map[string]bool{}
+	current := false
+	for _, s := range drawn {
+		st := styleFor(s.point.Verdict)
+		if !seen[st.char] {
+			seen[st.char] = true
+			parts = append(parts, st.char+" "+st.meaning)
+		}
+		current = current || isCurrent(s)
+	}
+	if current {
+		parts = append(parts, "> being written")
+	}
+	return strings.Join(parts, ";  ")
+}
+
+func isCurrent(s slot) bool { return s.point.State == recovery.Current.String() }
+
+// splitTimestamp splits a timestamp into date and time of day. The separator is "-" in
+// Db2 for i (2026-05-27-13.59.00.000000) and a space or T elsewhere. Any other text is
+// returned as the time.
+func splitTimestamp(at string) (date, clock string) {
+	at = plaintext.ASCII(at)
+	if len(at) >= 19 && at[4] == '-' && at[7] == '-' && strings.ContainsRune(" T-", rune(at[10])) {
+		return at[:10], at[11:19]
+	}
+	return "", cmp.Or(plaintext.TruncateLeft(at, 19), "-")
+}
+
+// maxTimelineRows is the number of rows above which long runs are collapsed.
+const maxTimelineRows = 2
+
+// Timeline draws a timeline chart in at most width columns. segments are all segments of
+// the target, including those that the chart omits.
+func Timeline(ch record.Picture, segments []record.Segment, width int) []string {
+	all := buildSlots(ch, segments)
+	step := slotWidth(all)
+	perRow := max((width-1)/step, 1)
+	drawn := collapse(all, ch, maxTimelineRows*perRow)
+	var lines []string
+	date := ""
+	for from := 0; from < len(drawn); from += perRow {
+		row := drawn[from:min(from+perRow, len(drawn))]
+		if from > 0 {
+			lines = append(lines, "")
+		}
+		lines = append(lines, drawLabels(row, step, &date)...)
+		lines = append(lines, drawAxis(row, ch, step))
+		lines = append(lines, drawMarks(row, ch, step, width)...)
+	}
+	lines = append(lines, "")
+	for _, note := range timelineNotes(ch, all, drawn) {
+		lines = append(lines, strings.Split(plaintext.Wrap(note, width), "\n")...)
+	}
+	return trimRight(lines)
+}
+
+// slotWidth returns the width of a slot: the longest name or time plus two.
+func slotWidth(all []slot) int {
+	widest := len("99999 more")
+	for _, s := range all {
+		_, clock := splitTimestamp(s.point.At)
+		widest = max(widest, len(plaintext.TruncateLeft(plaintext.ASCII(s.point.Name), nameWidth)), len(clock))
+	}
+	return widest + 2
+}
+
+// drawLabels returns the lines above the axis: dates (where they change), times and
+// names.
+func drawLabels(row []slot, step int, date *string) []string {
+	var dates, clocks, names strings.Builder
+	for i, s := range row {
+		if s.omitted > 0 {
+			fmt.Fprintf(&names, "%-*s", step, fmt.Sprintf("%d more", s.omitted))
+			fmt.Fprintf(&dates, "%-*s", step, "")
+			fmt.Fprintf(&clocks, "%-*s", step, "")
+			continue
+		}
+		day, clock := splitTimestamp(s.point.At)
+		shown := ""
+		if i == 0 || day != *date {
+			shown, *date = day, day
+		}
+		fmt.Fprintf(&dates, "%-*s", step, shown)
+		fmt.Fprintf(&clocks, "%-*s", step, clock)
+		fmt.Fprintf(&names, "%-*s", step, plaintext.TruncateLeft(plaintext.ASCII(s.point.Name), nameWidth))
+	}
+	lines := []string{clocks.String(), names.String()}
+	if strings.TrimSpace(dates.String()) != "" {
+		lines = append([]string{dates.String()}, lines...)
+	}
+	return lines
+}
+
+// drawAxis draws the axis, with | at the start of each segment and # at the cutoff.
+func drawAxis(row []slot, ch record.Picture, step int) string {
+	var axis strings.Builder
+	for _, s := range row {
+		axis.WriteString(boundary(s, ch))
+		body := strings.Repeat(styleFor(s.point.Verdict).char, step-1)
+		if s.omitted > 0 {
+			middle := (step - 1) / 2
+			body = body[:middle-1] + "//" + body[middle+1:]
+		}
+		if isCurrent(s) {
+			body = body[:step-2] + ">"
+		}
+		axis.WriteString(body)
+	}
+	if !isCurrent(row[len(row)-1]) {
+		axis.WriteString("|")
+	}
+	return axis.String()
+}
+
+func boundary(s slot, ch record.Picture) string {
+	if ch.Cut > 0 && s.index == ch.Cut && s.omitted == 0 {
+		return "#"
+	}
+	return "|"
+}
+
+// drawMarks returns one line for the cutoff and for each mark in the row.
+func drawMarks(row []slot, ch record.Picture, step, width int) []string {
+	var lines []string
+	for i, s := range row {
+		if s.omitted > 0 {
+			continue
+		}
+		if boundary(s, ch) == "#" {
+			lines = append(lines, label(i*step, "#", "cutoff: newer segments are kept", width))
+		}
+		for _, mark := range ch.Marks {
+			if mark.Point == s.index {
+				column := i*step + 1 + int(relativePosition(s, mark.At)*float64(step-2))
+				lines = append(lines, label(column, "^", markText(mark), width))
+			}
+		}
+	}
+	return lines
+}
+
+func markText(mark record.Mark) string {
+	day, clock := splitTimestamp(mark.At)
+	return plaintext.TruncateLeft(strings.TrimSpace(plaintext.ASCII(mark.Kind)+" "+day), 40) + " " + clock
+}
+
+// relativePosition returns the position of a time within a slot, from 0 to 1, or 0.5 if
+// the times cannot be compared.
+func relativePosition(s slot, at string) float64 {
+	layout, from, ok := parseTime(s.point.At)
+	layoutTo, to, okTo := parseTime(s.nextOpened)
+	layoutHere, here, okHere := parseTime(at)
+	if !ok || !okTo || !okHere || layout != layoutTo || layout != layoutHere || !to.After(from) {
+		return 0.5
+	}
+	return min(max(float64(here.Sub(from))/float64(to.Sub(from)), 0), 1)
+}
+
+// parseTime parses a time of day with an optional date. The result is used only to place
+// marks: local timestamps can repeat, so they must not drive any decision.
+func parseTime(at string) (layout string, t time.Time, ok bool) {
+	date, clock := splitTimestamp(at)
+	clock = strings.ReplaceAll(clock, ".", ":")
+	layout = time.TimeOnly
+	if date != "" {
+		layout, clock = time.DateTime, date+" "+clock
+	}
+	t, err := time.Parse(layout, clock)
+	return layout, t, err == nil
+}
+
+// timelineNotes returns the legend and notes on omitted segments and on marks outside the
+// chain.
+func timelineNotes(ch record.Picture, all, drawn []slot) []string {
+	result := []string{legend(drawn)}
+	if omitted := ch.Hidden - countOmitted(all) + countOmitted(drawn); omitted > 0 {
+		result = append(result, fmt.Sprintf("%d of %d segments are omitted from the middle of long runs.", omitted, len(ch.Points)+ch.Hidden))
+	}
+	for _, mark := range ch.Marks {
+		if mark.Point < 0 || mark.Point >= len(ch.Points) {
+			result = append(result, "Not in this chain: "+markText(mark)+".")
+		}
+	}
+	if ch.Cut == 0 {
+		result = append(result, "No cutoff: nothing is eligible for deletion.")
+	}
+	return result
+}
+
+func countOmitted(slots []slot) int {
+	n := 0
+	for _, s := range slots {
+		n += s.omitted
+	}
+	return n
+}

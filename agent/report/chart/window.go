@@ -1,0 +1,186 @@
+package chart
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// A window chart shows the period of log that the recovery of each structure would
+// read, from its backup until now, above the logs of the group's members:
+//
+//	                    2026-05-28 01:30       2026-05-28 02:00
+//	structure APPSTR1   |        @@=====================|
+//	log QMA1            |::::::::::::::#################|
+
+// maxWindowRows limits the rows drawn. A queue-sharing group has at most 63 structures
+// and 32 members.
+const maxWindowRows = 128
+
+// spanStyle is the character that draws a span state, with its legend text. Where spans
+// overlap, the later entry in spanStyles wins.
+type spanStyle struct {
+	state   plugins.SpanState
+	char    byte
+	meaning string
+}
+
+var spanStyles = []spanStyle{
+	{"", '-', "other"},
+	{plugins.SpanArchive, ':', "archived log"},
+	{plugins.SpanActive, '#', "active log"},
+	{plugins.SpanNeeded, '=', "log required for recovery"},
+	{plugins.SpanImage, '@', "backup"},
+	{plugins.SpanExpiring, '?', "log expires while still required"},
+	{plugins.SpanMissing, '!', "log not found"},
+}
+
+// spanStyleIndex returns the index of a state in spanStyles, or 0 if it is unknown.
+func spanStyleIndex(state string) int {
+	for i, s := range spanStyles {
+		if i > 0 && string(s.state) == state {
+			return i
+		}
+	}
+	return 0
+}
+
+// timeAxis maps a period of time to columns.
+type timeAxis struct {
+	from, to time.Time
+	columns  int
+}
+
+// Window draws a window chart in at most width columns. It returns nil if the chart has
+// no rows.
+func Window(ch record.Picture, width int) []string {
+	rows := ch.Rows[:min(len(ch.Rows), maxWindowRows)]
+	if len(rows) == 0 {
+		return nil
+	}
+	names := make([]string, len(rows))
+	widest := 0
+	for i, row := range rows {
+		names[i] = strings.TrimSpace(plaintext.TruncateLeft(plaintext.ASCII(row.Kind), 9) + " " + plaintext.TruncateLeft(plaintext.ASCII(row.Name), nameWidth))
+		widest = max(widest, len(names[i]))
+	}
+	w, known := newTimeAxis(ch, max(width-widest-3, 10))
+	var lines []string
+	if known {
+		lines = append(lines, w.header(widest)...)
+	}
+	used := make([]bool, len(spanStyles))
+	for i, row := range rows {
+		line := fmt.Sprintf("%-*s", widest, names[i])
+		if known {
+			line += " |" + w.drawRow(row, used) + "|"
+		}
+		lines = append(lines, line)
+		if row.Text != "" {
+			for _, part := range strings.Split(plaintext.Wrap(plaintext.ASCII(row.Text), width-4), "\n") {
+				lines = append(lines, "    "+part)
+			}
+		}
+	}
+	lines = append(lines, "")
+	for _, note := range windowNotes(ch, used, known) {
+		lines = append(lines, strings.Split(plaintext.Wrap(note, width), "\n")...)
+	}
+	return trimRight(lines)
+}
+
+// newTimeAxis returns the chart's period, which defaults to the extent of its spans, and
+// reports whether it is valid.
+func newTimeAxis(ch record.Picture, columns int) (timeAxis, bool) {
+	var ends []time.Time
+	for _, row := range ch.Rows {
+		for _, span := range row.Spans {
+			for _, text := range []string{span.From, span.To} {
+				if at, err := time.Parse(time.RFC3339, text); err == nil {
+					ends = append(ends, at)
+				}
+			}
+		}
+	}
+	slices.SortFunc(ends, time.Time.Compare)
+	w := timeAxis{columns: columns}
+	var errFrom, errTo error
+	w.from, errFrom = time.Parse(time.RFC3339, ch.From)
+	w.to, errTo = time.Parse(time.RFC3339, ch.To)
+	if errFrom != nil && len(ends) > 0 {
+		w.from, errFrom = ends[0], nil
+	}
+	if errTo != nil && len(ends) > 0 {
+		w.to, errTo = ends[len(ends)-1], nil
+	}
+	return w, errFrom == nil && errTo == nil && w.to.After(w.from)
+}
+
+// header returns the start and end times, to be printed above the rows.
+func (w timeAxis) header(nameColumns int) []string {
+	left := strings.Repeat(" ", nameColumns+1)
+	from, to := formatMinute(w.from), formatMinute(w.to)
+	if gap := w.columns + 2 - len(from) - len(to); gap > 0 {
+		return []string{left + from + strings.Repeat(" ", gap) + to}
+	}
+	return []string{left + "from " + from, left + "to   " + to}
+}
+
+// drawRow draws the spans of a row, each at least one column wide, and sets used for the
+// styles it draws.
+func (w timeAxis) drawRow(row record.Row, used []bool) string {
+	top := make([]int, w.columns)
+	for i := range top {
+		top[i] = -1
+	}
+	for _, span := range row.Spans {
+		from, to := w.column(span.From, 0), w.column(span.To, w.columns)
+		from = min(from, w.columns-1)
+		style := spanStyleIndex(span.State)
+		for column := from; column < min(max(to, from+1), w.columns); column++ {
+			top[column] = max(top[column], style)
+		}
+	}
+	line := []byte(strings.Repeat(" ", w.columns))
+	for i, style := range top {
+		if style >= 0 {
+			line[i] = spanStyles[style].char
+			used[style] = true
+		}
+	}
+	return string(line)
+}
+
+// column returns the column of a time, or fallback if it cannot be parsed.
+func (w timeAxis) column(text string, fallback int) int {
+	at, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return fallback
+	}
+	fraction := float64(at.Unix()-w.from.Unix()) / max(float64(w.to.Unix()-w.from.Unix()), 1)
+	return int(min(max(fraction, 0), 1) * float64(w.columns))
+}
+
+func windowNotes(ch record.Picture, used []bool, known bool) []string {
+	var legendItems, notes []string
+	for i, style := range spanStyles {
+		if used[i] {
+			legendItems = append(legendItems, string(style.char)+" "+style.meaning)
+		}
+	}
+	if len(legendItems) > 0 {
+		notes = append(notes, strings.Join(legendItems, ";  "))
+	}
+	if !known {
+		notes = append(notes, "Nothing is drawn because the times are unknown.")
+	}
+	if more := len(ch.Rows) - maxWindowRows; more > 0 {
+		notes = append(notes, fmt.Sprintf("%d more rows are not drawn.", more))
+	}
+	return notes
+}

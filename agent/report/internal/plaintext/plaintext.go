@@ -1,0 +1,103 @@
+// Package plaintext escapes, truncates and wraps text for reports.
+//
+// Names and messages come from target systems, files and plugins and are not
+// trusted. Terminal escapes, carriage returns and bidirectional controls are replaced
+// by escape sequences, so that they have no effect but remain visible.
+package plaintext
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// EscapeControl returns text as one line of printable characters. Tabs and line
+// breaks become spaces. Other non-printable characters are written as \x1b, \u202e
+// or \U000e0001, and invalid UTF-8 bytes as \xff.
+func EscapeControl(text string) string {
+	return escapeRunes(text, unicode.IsPrint)
+}
+
+// ASCII is like [EscapeControl] but also escapes non-ASCII characters. It is used for
+// text reports and script comments, which are read on 5250 and 3270 screens.
+func ASCII(text string) string {
+	return escapeRunes(text, func(r rune) bool { return r >= ' ' && r <= '~' })
+}
+
+func escapeRunes(text string, isAllowed func(rune) bool) string {
+	if strings.IndexFunc(text, func(r rune) bool { return r == utf8.RuneError || !isAllowed(r) }) < 0 {
+		return text
+	}
+	var out strings.Builder
+	for i := 0; i < len(text); {
+		r, size := utf8.DecodeRuneInString(text[i:])
+		switch {
+		case r == utf8.RuneError && size == 1:
+			fmt.Fprintf(&out, `\x%02x`, text[i])
+		case r == '\n' || r == '\r' || r == '\t':
+			out.WriteByte(' ')
+		case isAllowed(r):
+			out.WriteRune(r)
+		case r < 0x100:
+			fmt.Fprintf(&out, `\x%02x`, r)
+		case r <= 0xffff:
+			fmt.Fprintf(&out, `\u%04x`, r)
+		default:
+			fmt.Fprintf(&out, `\U%08x`, r)
+		}
+		i += size
+	}
+	return out.String()
+}
+
+// TruncateLeft shortens a name to width columns. It keeps the end, which is the part that
+// distinguishes neighbouring segments.
+func TruncateLeft(name string, width int) string {
+	if len(name) <= width {
+		return name
+	}
+	return ".." + name[len(name)-width+2:]
+}
+
+// Wrap breaks ASCII text at spaces into lines of at most width columns. A longer word is
+// not split, since it is usually a name that must stay searchable.
+func Wrap(text string, width int) string {
+	if len(text) <= width && !strings.Contains(text, "  ") { // the common case
+		return strings.TrimSpace(text)
+	}
+	var out strings.Builder
+	column := 0
+	for _, word := range splitWords(text, width) {
+		switch {
+		case column == 0:
+		case column+1+len(word) > width:
+			out.WriteByte('\n')
+			column = 0
+		default:
+			out.WriteByte(' ')
+			column++
+		}
+		out.WriteString(word)
+		column += len(word)
+	}
+	return out.String()
+}
+
+// splitWords splits text at spaces but keeps "FIRST .. LAST" together if it fits in
+// width, so that the range can be searched for.
+func splitWords(text string, width int) []string {
+	var result []string
+	fields := strings.Fields(text)
+	for i := 0; i < len(fields); i++ {
+		word := fields[i]
+		if i+2 < len(fields) && fields[i+1] == ".." {
+			if joined := strings.Join(fields[i:i+3], " "); len(joined) <= width {
+				word = joined
+				i += 2
+			}
+		}
+		result = append(result, word)
+	}
+	return result
+}

@@ -1,0 +1,126 @@
+// Package summary derives from a run record the information that both reports and
+// scripts show.
+package summary
+
+import (
+	"cmp"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Group holds the plans that one plugin made for one target from the same snapshot, one
+// per policy and task. Usually there is only one.
+type Group struct{ Plans []record.Target }
+
+// GroupTargets groups plans by target and plugin, in order of first appearance.
+func GroupTargets(targets []record.Target) []Group {
+	type key struct{ name, platform, plugin string }
+	var result []Group
+	index := map[key]int{}
+	for _, target := range targets {
+		k := key{target.Name, target.Platform, target.Plugin}
+		at, seen := index[k]
+		if !seen {
+			at = len(result)
+			index[k] = at
+			result = append(result, Group{})
+		}
+		result[at].Plans = append(result[at].Plans, target)
+	}
+	return result
+}
+
+// HasAlternatives reports whether the group has several plans, which are mutually
+// exclusive.
+func (g Group) HasAlternatives() bool { return len(g.Plans) > 1 }
+
+// Label names a plan of the group by its policy, adding the task if the policy is
+// ambiguous.
+func (g Group) Label(plan record.Target) string {
+	same := 0
+	for _, other := range g.Plans {
+		if other.Policy == plan.Policy {
+			same++
+		}
+	}
+	name := cmp.Or(plan.Policy, "(no policy)")
+	if same > 1 {
+		name += ", task " + plan.Task
+	}
+	return name
+}
+
+// CountCritical returns the number of critical findings of a target. One is enough to
+// block all deletion there.
+func CountCritical(target record.Target) int {
+	n := 0
+	for _, f := range target.Findings {
+		if f.Severity >= finding.Critical {
+			n++
+		}
+	}
+	return n
+}
+
+// IsNonLog reports whether a plan is about objects other than log segments, such as the
+// structures of a queue-sharing group. Such a plan has no recovery points or segments to
+// report.
+func IsNonLog(target record.Target) bool {
+	rec := target.Recovery
+	return target.NoLog || len(target.Objects) > 0 && len(target.Segments) == 0 && len(rec.Needs) == 0 && rec.Restart == nil && rec.Media == nil
+}
+
+// ObservedAt formats the time at which the target was observed.
+func ObservedAt(target record.Target) string {
+	if target.Observed == "" {
+		return "at an unknown time"
+	}
+	return target.Observed + " (target's clock)"
+}
+
+// NamedPoint is a recovery point with its display name.
+type NamedPoint struct {
+	Name string
+	// nil if unknown
+	Point *record.Point // nil if unknown
+}
+
+// RecoveryPoints returns the restart and media recovery points, even if unknown, followed
+// by the start of every other required range. z/OS has no media recovery point.
+func RecoveryPoints(target record.Target) []NamedPoint {
+	rec := target.Recovery
+	points := []NamedPoint{{"restart", rec.Restart}, {"media", rec.Media}}
+	if mq.Platform(target.Platform) == mq.ZOS {
+		points = points[:1]
+	}
+	for _, need := range rec.Needs {
+		if (rec.Restart == nil || *rec.Restart != need) && (rec.Media == nil || *rec.Media != need) {
+			points = append(points, NamedPoint{need.Kind, &need})
+		}
+	}
+	return points
+}
+
+// FailureLabel returns a short description of why a task failed on a target.
+func FailureLabel(target record.Target) string {
+	switch target.Failure {
+	case "", "plugin":
+		return "NO PLAN, plugin " + target.Plugin + " failed"
+	case "connection":
+		return "CONNECTION FAILED"
+	case "claimed":
+		return "SKIPPED, locked by another agent"
+	case "plan-refused":
+		return "SAVED PLAN REJECTED"
+	default:
+		return "ABORTED"
+	}
+}
+
+// Outcome returns the state of an action, which is Planned if none was recorded.
+func Outcome(action record.Action) plugins.State {
+	return cmp.Or(plugins.State(action.Outcome), plugins.Planned)
+}

@@ -1,0 +1,106 @@
+package report
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// addReclaim shows the options for freeing the requested space, ordered by their impact
+// on recovery.
+func addReclaim(d *document, target record.Target) {
+	need := target.Need
+	if need == nil {
+		return
+	}
+	d.addHeading(2, fmt.Sprintf("Options to free %s, lowest recovery impact first", humanize.Bytes(need.Bytes)))
+	d.addParagraph(reclaimSummary(*need, target))
+	d.addTable(reclaimStepsTable(*need, target))
+	d.addList(reclaimStepDetails(*need))
+	d.addTable(retainedTable(*need, target))
+	var hints [][]cell
+	for _, hint := range need.Hints {
+		hints = append(hints, []cell{plain("Pinned: " + hint)})
+	}
+	d.addList(hints)
+	d.addParagraph(styled(toneDim, "This section is advice only: the actions in this report follow the "+
+		"current policy. Each step includes the steps before it."))
+}
+
+// reclaimSummary states which step, if any, frees enough space.
+func reclaimSummary(need record.Need, target record.Target) cell {
+	if need.Blocked != "" {
+		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(need.Blocked, "deletion blocked: "))
+	}
+	for _, step := range need.Steps {
+		if step.Enough == 0 {
+			continue
+		}
+		text := fmt.Sprintf("Step %q frees enough space", step.Cost)
+		if step.Enough < step.Segments {
+			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, segmentNoun(target.Platform)), step.Enough)
+		}
+		return styled(toneIf(step.Cost == "nothing", toneGood, toneWarning), text+".")
+	}
+	total := int64(0)
+	for _, step := range need.Steps {
+		total = step.TotalBytes
+	}
+	return styled(toneError, fmt.Sprintf("NOT ENOUGH: all steps together free %s.", exactSize(total)))
+}
+
+func reclaimStepsTable(need record.Need, target record.Target) table {
+	t := table{header: []string{"impact", humanize.Plural(segmentNoun(target.Platform)), "number", "saved first", "frees", "in all", "afterwards"}, rightAligned: []int{2, 3, 4, 5}}
+	for _, step := range need.Steps {
+		restart, media := readinessCell(step.Outlook.Restart.Ready), readinessCell(step.Outlook.Rebuild.Ready)
+		outlook := styled(restart.tone, fmt.Sprintf("restart: %s; media recovery: %s", restart.text, media.text))
+		if outlook.tone == toneGood {
+			outlook.tone = media.tone
+		}
+		t.rows = append(t.rows, []cell{
+			plain(step.Cost), plain(formatRange(trimLibrary(step.First, target), trimLibrary(step.Last, target))), plain(strconv.Itoa(step.Segments)), plain(strconv.Itoa(step.Save)),
+			plain(humanize.Bytes(step.Bytes)), plain(humanize.Bytes(step.TotalBytes)), outlook,
+		})
+	}
+	return t
+}
+
+// reclaimStepDetails lists the impact, unmet prerequisites and instructions of each step.
+func reclaimStepDetails(need record.Need) [][]cell {
+	var items [][]cell
+	for _, step := range need.Steps {
+		item := []cell{plain(step.Cost + ": " + step.Why)}
+		if step.Store != "" {
+			item = append(item, plain("Archived to store "+step.Store+"."))
+		}
+		for _, missing := range step.Missing {
+			item = append(item, styled(toneError, "Missing: "+missing))
+		}
+		items = append(items, append(item, plain("How: "+step.Do)))
+	}
+	return items
+}
+
+func retainedTable(need record.Need, target record.Target) table {
+	t := table{header: []string{"retained", "count", "size", "reason"}, rightAligned: []int{1, 2}}
+	for _, retained := range need.Rest {
+		reason := formatReason(retained.Reason, retained.Why)
+		if retained.Hint != "" {
+			reason += "; " + retained.Hint
+		}
+		t.rows = append(t.rows, row(formatRange(trimLibrary(retained.First, target), trimLibrary(retained.Last, target)), strconv.Itoa(retained.Segments), segmentSize(retained.Bytes), reason))
+	}
+	return t
+}
+
+// trimLibrary removes the library from a segment name if all of the target's segments are
+// in the same library.
+func trimLibrary(name string, target record.Target) string {
+	if library := commonLibrary(target); library != "" {
+		return strings.TrimPrefix(name, library+"/")
+	}
+	return name
+}

@@ -1,0 +1,273 @@
+package script
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// On z/OS a script is a file of jobs: MQSC commands run under CSQUTIL, IDCAMS statements
+// under IDCAMS, and DFSMShsm commands under TSO.
+//
+// jclWidth is the maximum line length. Of the 80 columns of a record, CSQUTIL and IDCAMS
+// read 72 and JCL reads 71.
+const jclWidth = 71
+
+// maxJobSteps is the number of steps after which a new job is started. JCL allows 255.
+const maxJobSteps = 200
+
+// backupPauseSeconds is the wait between two backups. A backup continues after CSQ9022I,
+// and backups should not all write to the log at once.
+const backupPauseSeconds = 120
+
+var (
+	jclComment    = commentSyntax{"//* ", ""}
+	idcamsComment = commentSyntax{" /* ", " */"} // "/*" in column 1 would end the in-stream data
+)
+
+// zosManagerName matches the name of a z/OS queue manager or queue-sharing group.
+var zosManagerName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
+
+// jobWriter writes the jobs of one plan.
+type jobWriter struct {
+	script      *writer
+	plan        record.Target
+	steps       int
+	stepManager string       // queue manager of the step whose in-stream data is open, or ""
+	backups     map[int]bool // indexes of the BACKUP CFSTRUCT actions in the current job
+}
+
+// writeJCLInstructions explains how to submit the jobs.
+func (s *writer) writeJCLInstructions(plan record.Target) {
+	s.comment("Submit each job below separately, from its JOB statement on, in this order. Submit a job " +
+		"only after the previous one has succeeded and any conditions above its JOB statement are " +
+		"met. First adapt the JOB statements and the prefix of the MQ libraries (SET MQHLQ).")
+	s.comment("A CSQUTIL step must run on the same image as the queue manager in its PARM. On another image, " +
+		"name a local queue manager instead: TGTQMGR and CMDSCOPE determine where the commands run.")
+	uses := func(language mq.Language) bool {
+		return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return a.Language == string(language) })
+	}
+	if slices.ContainsFunc(plan.Actions, isBackup) {
+		s.comment(fmt.Sprintf("Each BACKUP CFSTRUCT is a separate step, so a rejected backup does not block the others. "+
+			"The job waits %d seconds between backups because a backup continues after its command ends. "+
+			"Increase the wait if backups take longer (CSQE120I to CSQE121I on the console).", backupPauseSeconds))
+	}
+	if uses(mq.TSO) {
+		s.comment("HMIGRATE makes DFSMShsm migrate one copy of each log. A recovery that needs it recalls it. If a " +
+			"data set is not migrated, the step ends with a nonzero code and later steps are skipped.")
+	}
+	if uses(mq.IDCAMS) {
+		s.comment("Only one copy of each log is deleted; the second copy is left for " +
+			"another run. NOPURGE keeps a data set whose retention period has not " +
+			"expired; that step ends with code 8 and later steps are skipped.")
+	}
+}
+
+// jclBlocker returns the reason why an action cannot be part of a job, or "".
+func jclBlocker(action record.Action) string {
+	language := mq.Language(action.Language)
+	if language != mq.MQSC && language != mq.IDCAMS && language != mq.TSO {
+		return string(language) + " commands cannot be submitted in a job."
+	}
+	if !zosManagerName.MatchString(action.QueueManager) {
+		return fmt.Sprintf("%q is not a valid z/OS queue manager name.", action.QueueManager)
+	}
+	for _, text := range statements(action) {
+		lines := strings.Split(jclStatement(language, text), "\n")
+		switch {
+		case strings.HasPrefix(text, "/") || strings.HasPrefix(text, "*"):
+			return "the command would end the in-stream data or be read as a comment."
+		case slices.ContainsFunc(lines, func(l string) bool { return len(l) > jclWidth }):
+			return fmt.Sprintf("part of the command is longer than the line limit of %d columns.", jclWidth)
+		case len(lines) > 1 && language != mq.MQSC:
+			return "the command spans more than one line."
+		}
+	}
+	return ""
+}
+
+// jclStatement formats a statement as in-stream data. Long MQSC commands are continued
+// with +. IDCAMS and TSO statements start in column 2.
+func jclStatement(language mq.Language, text string) string {
+	if language == mq.MQSC {
+		return foldAt(text, jclWidth-1)
+	}
+	return " " + text
+}
+
+// writeJobs writes the actions of a plan as job steps, or as comments if they are
+// blocked.
+func (s *writer) writeJobs(plan record.Target, blocked string) {
+	w := &jobWriter{script: s, plan: plan, backups: map[int]bool{}}
+	seq := newSequence(plan)
+	for n, i := range seq.order() {
+		action := plan.Actions[i]
+		description := fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given"))
+		reason := cmp.Or(seq.blocker(i), jclBlocker(action))
+		if blocked == "" && reason == "" {
+			w.writeAction(seq, i, description)
+			seq.setDone(i, true)
+			continue
+		}
+		w.endData()
+		s.comment(description)
+		if blocked == "" {
+			s.comment("DO NOT RUN: " + reason)
+		}
+		seq.setDone(i, summary.Outcome(action) == plugins.Done)
+		for _, text := range statements(action) {
+			if text != "" {
+				s.comment(text)
+			}
+		}
+	}
+	w.endData()
+}
+
+// writeAction writes action i into a step. Consecutive MQSC commands for one queue
+// manager share a step.
+func (w *jobWriter) writeAction(seq sequence, i int, description string) {
+	action := w.plan.Actions[i]
+	language := mq.Language(action.Language)
+	if before := w.awaitedBackups(seq, i); w.steps == 0 || w.steps >= maxJobSteps || len(before) > 0 {
+		w.beginJob(before)
+	}
+	switch language {
+	case mq.MQSC:
+		switch {
+		case isBackup(action):
+			w.endData()
+			if len(w.backups) > 0 {
+				w.beginStep(fmt.Sprintf("PGM=BPXBATCH,PARM='SH sleep %d'", backupPauseSeconds), always)
+			}
+			w.beginCommandStep(action.QueueManager, always)
+		case w.stepManager != action.QueueManager:
+			w.endData()
+			w.beginCommandStep(action.QueueManager, afterSuccess)
+		}
+	case mq.TSO:
+		w.endData()
+		w.beginStep("PGM=IKJEFT1A", afterSuccess) // IKJEFT1A ends with the code of a failing command
+		w.script.line("//SYSTSPRT DD SYSOUT=*")
+		w.script.line("//SYSTSIN  DD *")
+		w.stepManager = action.QueueManager
+	default:
+		w.endData()
+		w.beginStep("PGM=IDCAMS", afterSuccess)
+		w.script.line("//SYSPRINT DD SYSOUT=*")
+		w.script.line("//SYSIN    DD *")
+		w.stepManager = action.QueueManager
+	}
+	outer := w.script.syntax
+	w.script.syntax = starComment
+	if language != mq.MQSC {
+		w.script.syntax = idcamsComment
+	}
+	w.script.comment(description)
+	w.script.syntax = outer
+	for _, text := range statements(action) {
+		w.script.line(jclStatement(language, text))
+	}
+	if isBackup(action) {
+		w.backups[i] = true
+	}
+	if language != mq.MQSC || isBackup(action) {
+		w.endData()
+	}
+}
+
+// isBackup reports whether an action is a BACKUP CFSTRUCT. The command is asynchronous:
+// CSQ9022I means only that it was accepted.
+func isBackup(action record.Action) bool {
+	return action.Language == string(mq.MQSC) && strings.HasPrefix(strings.ToUpper(action.Command), "BACKUP ")
+}
+
+// awaitedBackups returns the backups in the current job that must complete before action
+// i.
+func (w *jobWriter) awaitedBackups(seq sequence, i int) []record.Action {
+	var list []record.Action
+	before, _ := seq.dependencies(i)
+	for _, j := range before {
+		if w.backups[j] {
+			list = append(list, w.plan.Actions[j])
+		}
+	}
+	return list
+}
+
+// beginJob starts a job, preceded by comments on the backups it must wait for.
+func (w *jobWriter) beginJob(awaited []record.Action) {
+	w.endData()
+	w.script.jobCount++
+	w.steps = 0
+	clear(w.backups)
+	w.script.comment(strings.Repeat("=", commentWidth))
+	for _, a := range awaited {
+		w.script.comment(fmt.Sprintf("Submit this job only after the backup of %s on %s has completed: CSQE121I "+
+			"appears on its console, or DISPLAY CFSTATUS(*) TYPE(BACKUP) shows a new "+
+			"BKUPSRBA and BKUPERBA. CSQ9022I does not mean that the backup is complete.", a.Object, a.QueueManager))
+	}
+	w.script.line(fmt.Sprintf("//MQHK%04d JOB (ACCOUNT),'MQHK',CLASS=A,MSGCLASS=X", w.script.jobCount%10000))
+	w.script.line("// SET MQHLQ=MQ.HLQ")
+}
+
+// stepCondition determines whether a step after the first one runs.
+type stepCondition bool
+
+const (
+	always       stepCondition = false // regardless of earlier return codes
+	afterSuccess stepCondition = true  // only if all earlier steps ended with code 0
+)
+
+func (w *jobWriter) beginStep(program string, when stepCondition) {
+	w.steps++
+	if w.steps > 1 && when == afterSuccess {
+		program += ",COND=(0,NE)"
+	}
+	w.script.line(fmt.Sprintf("//S%04d    EXEC %s", w.steps, program))
+}
+
+// beginCommandStep starts a CSQUTIL step. FAILURE(STOP) ends it with code 8 at the first
+// failing command.
+func (w *jobWriter) beginCommandStep(queueManager string, when stepCondition) {
+	w.beginStep("PGM=CSQUTIL,PARM='"+queueManager+"'", when)
+	w.script.line("//STEPLIB  DD DISP=SHR,DSN=&MQHLQ..SCSQANLE")
+	w.script.line("//         DD DISP=SHR,DSN=&MQHLQ..SCSQAUTH")
+	w.script.line("//SYSPRINT DD SYSOUT=*")
+	w.script.line("//SYSIN    DD *")
+	w.script.line("COMMAND DDNAME(CMDS) TGTQMGR(" + queueManager + ") FAILURE(STOP)")
+	w.script.line("/*")
+	w.script.line("//CMDS     DD *")
+	w.stepManager = queueManager
+}
+
+// endData ends the in-stream data of the current step, if any.
+func (w *jobWriter) endData() {
+	if w.stepManager != "" {
+		w.script.line("/*")
+		w.stepManager = ""
+	}
+}
+
+// writeManualRecovery describes RECOVER CFSTRUCT commands, which mqhk never runs, and
+// their estimated cost.
+func (s *writer) writeManualRecovery(plan record.Target) {
+	for _, o := range plan.Objects {
+		text, ok := o.Facts["recover_now"]
+		if !ok || !strings.Contains(text, "RECOVER CFSTRUCT(") {
+			continue
+		}
+		cost := ""
+		if minutes := o.Facts["minutes"]; minutes != "" {
+			cost = fmt.Sprintf(" It would read %s of log, about %s minutes.", cmp.Or(o.Facts["log_to_read"], "an unknown amount"), minutes)
+		}
+		s.comment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s.%s", o.Name, strings.TrimSuffix(text, "."), cost))
+	}
+}

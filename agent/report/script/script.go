@@ -1,0 +1,310 @@
+// Package script renders a plan as commands for an operator to review and submit: CL
+// on IBM i, a shell or PowerShell script on Multiplatforms, and JCL on z/OS.
+//
+// Many sites give mqhk no authority to make changes and rely on these scripts instead.
+// Any command that mqhk itself would refuse to run is therefore commented out.
+package script
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// Render returns the script for all plans in rec, with the reason for each command as a
+// comment. banner states whether the run changed anything; it is the first and last
+// comment.
+func Render(rec record.Record, banner string) string {
+	if rec.DryRun && len(rec.Targets) > 0 {
+		banner += " Submitting this script will make changes."
+	}
+	s := &writer{syntax: commentSyntaxFor("")}
+	if len(rec.Targets) > 0 {
+		s.setDialect(rec.Targets[0])
+	}
+	if s.isShell && !s.isPowerShell {
+		s.line("#!/bin/sh")
+	}
+	s.comment(banner)
+	s.comment("mqhk: planned commands, for an operator to review and submit.")
+	if len(rec.Targets) == 0 {
+		s.comment("No targets: no policy task matched a target, so there is nothing to submit.")
+	}
+	if len(rec.Targets) > 1 {
+		s.comment(fmt.Sprintf("This file has %d parts, one per plan. Each starts with a line of = signs, uses the "+
+			"comment syntax of its own language, and must be submitted on its own system.", len(rec.Targets)))
+	}
+	for _, g := range summary.GroupTargets(rec.Targets) {
+		for _, plan := range g.Plans {
+			s.writePlan(plan, planBlocker(g, plan))
+		}
+	}
+	s.blank()
+	s.comment(banner)
+	return s.out.String()
+}
+
+// planBlocker returns the reason why none of the plan's commands may be submitted, or "".
+func planBlocker(g summary.Group, plan record.Target) string {
+	switch {
+	case plan.Error != "":
+		return summary.FailureLabel(plan) + ": " + plan.Error
+	case summary.CountCritical(plan) > 0 && !isRemedial(plan):
+		return "Critical findings block deletion on this target. All commands below are commented out."
+	case g.HasAlternatives():
+		return "Several policies were planned for this target. Their plans are mutually exclusive, so " +
+			"all commands are commented out. Generate the script again for a single policy."
+	default:
+		return ""
+	}
+}
+
+// isRemedial reports whether a plan is a non-log plan that has only planned commands and
+// so deletes no log. Critical findings do not block such a plan, because its commands
+// resolve them: a structure that was never backed up needs its backup most. A command
+// that the agent refused is marked skipped and stays commented out.
+func isRemedial(plan record.Target) bool {
+	return summary.IsNonLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
+		return plugins.Kind(a.Kind) != plugins.KindCommand || summary.Outcome(a) != plugins.Planned
+	})
+}
+
+// planLanguage returns the language of the plan's first command, or the platform's
+// default.
+func planLanguage(plan record.Target) mq.Language {
+	for _, action := range plan.Actions {
+		if action.Command != "" && action.Language != "" {
+			return mq.Language(action.Language)
+		}
+	}
+	if mq.Platform(plan.Platform) == mq.IBMi {
+		return mq.CL
+	}
+	return mq.MQSC
+}
+
+// setDialect selects the kind of script for the plan's platform: a shell script on
+// Multiplatforms, JCL on z/OS, and otherwise the language of the commands.
+func (s *writer) setDialect(plan record.Target) {
+	s.syntax, s.isShell, s.isPowerShell, s.isJCL = commentSyntaxFor(planLanguage(plan)), false, false, false
+	switch mq.Platform(plan.Platform) {
+	case mq.Multiplatforms:
+		s.syntax, s.isShell, s.isPowerShell = hashComment, true, plan.Windows
+	case mq.ZOS:
+		s.syntax, s.isJCL = jclComment, true
+	}
+}
+
+// writePlan writes one plan. If blocker is not empty, all commands are commented out.
+func (s *writer) writePlan(plan record.Target, blocked string) {
+	s.setDialect(plan)
+	s.blank()
+	s.comment(strings.Repeat("=", commentWidth))
+	s.comment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.", plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
+	s.comment("Observed " + summary.ObservedAt(plan) + ".")
+	if !summary.IsNonLog(plan) {
+		for _, point := range summary.RecoveryPoints(plan) {
+			s.comment(describePoint(point))
+		}
+	}
+	if blocked != "" {
+		s.comment("DO NOT SUBMIT. " + blocked)
+	}
+	for _, f := range plan.Findings {
+		if f.Severity >= finding.Warning {
+			s.comment(fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Text))
+		}
+	}
+	for _, query := range plan.Unanswered {
+		s.comment("MISSING DATA: " + query)
+	}
+	if s.isJCL {
+		s.writeManualRecovery(plan)
+	}
+	if len(plan.Actions) == 0 {
+		s.comment("Nothing to do: the plan has no actions.")
+		return
+	}
+	s.writeInstructions(plan)
+	if s.isJCL {
+		s.writeJobs(plan, blocked)
+		return
+	}
+	if s.isShell && blocked == "" {
+		s.writePrologue()
+	}
+	s.writeActions(plan, blocked)
+}
+
+func describePoint(p summary.NamedPoint) string {
+	if p.Point == nil {
+		return fmt.Sprintf("Recovery point, %s: unknown.", p.Name)
+	}
+	return fmt.Sprintf("Recovery point, %s: %s, entry %s, source %s.", p.Name,
+		cmp.Or(p.Point.Segment, "segment unspecified"), cmp.Or(p.Point.Position, "unspecified"), cmp.Or(p.Point.Source, "unspecified"))
+}
+
+// writeInstructions explains how to submit the commands.
+func (s *writer) writeInstructions(plan record.Target) {
+	s.comment("Submit the commands one at a time, in this order (oldest first). Stop " +
+		"at the first failure: later commands depend on earlier ones.")
+	switch {
+	case s.isShell:
+		s.writeShellInstructions(plan)
+	case s.isJCL:
+		s.writeJCLInstructions(plan)
+	}
+	if mq.Platform(plan.Platform) != mq.IBMi {
+		return
+	}
+	for _, action := range plan.Actions {
+		if strings.HasPrefix(action.Command, "DLTJRNRCV") {
+			s.comment("First check that AMQJRNINF has not moved back since it was observed. In a CL " +
+				"program, do not use MONMSG, so that it ends at the first failure. If a delete " +
+				"sends inquiry CPA7025 (never fully saved; a batch job sends it to QSYSOPR), " +
+				"reply C, save the receiver, and resume from that command.")
+			break
+		}
+	}
+	for _, action := range plan.Actions {
+		if plugins.Kind(action.Kind) == plugins.KindArchive {
+			s.comment("mqhk knows about manual copies only if a STORE response lists them. " +
+				"Otherwise the next plan reports those receivers as lost.")
+			return
+		}
+	}
+}
+
+// writeActions writes the reason and the commands of each action. The commands of a
+// blocked action are commented out, with an explanation.
+func (s *writer) writeActions(plan record.Target, blocked string) {
+	seq := newSequence(plan)
+	for n, i := range seq.order() {
+		action := plan.Actions[i]
+		language := cmp.Or(mq.Language(action.Language), planLanguage(plan))
+		if action.Command != "" && !s.isShell && s.syntax != commentSyntaxFor(language) {
+			s.syntax = commentSyntaxFor(language)
+			s.blank()
+			s.comment(fmt.Sprintf("The following commands are %s, for %s.", language, action.QueueManager))
+		}
+		s.blank()
+		s.comment(fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given")))
+		reason := seq.blocker(i)
+		if reason == "" && s.isShell {
+			reason = shellBlocker(action)
+		}
+		if reason == "" && s.isPowerShell {
+			reason = powerShellBlocker(action)
+		}
+		switch {
+		case blocked == "" && reason == "":
+			s.writeStatements(language, action)
+			seq.setDone(i, true)
+			continue
+		case blocked == "":
+			s.comment("DO NOT RUN: " + reason)
+		}
+		seq.setDone(i, summary.Outcome(action) == plugins.Done)
+		for _, text := range statements(action) {
+			if text != "" {
+				s.comment(text)
+			}
+		}
+	}
+}
+
+// commentSyntax holds the delimiters of a one-line comment.
+type commentSyntax struct{ open, close string }
+
+var (
+	blockComment = commentSyntax{"/* ", " */"} // CL and IDCAMS
+	starComment  = commentSyntax{"* ", ""}     // MQSC
+	hashComment  = commentSyntax{"# ", ""}     // shells
+)
+
+func commentSyntaxFor(language mq.Language) commentSyntax {
+	switch language {
+	case mq.CL, mq.IDCAMS:
+		return blockComment
+	case mq.MQSC:
+		return starComment
+	default:
+		return hashComment
+	}
+}
+
+// commentWidth is the maximum length of a comment line without its delimiters, chosen to
+// fit a source member.
+const commentWidth = 66
+
+// writer builds a script from comments and commands.
+type writer struct {
+	jobCount     int // jobs in the whole file, for unique job names
+	out          strings.Builder
+	syntax       commentSyntax
+	isShell      bool
+	isPowerShell bool // only with isShell
+	isJCL        bool
+}
+
+func (s *writer) line(text string) { s.out.WriteString(text + "\n") }
+
+// blank writes an empty line. In JCL it writes an empty comment instead, because a blank
+// record would be read as data for the previous job.
+func (s *writer) blank() {
+	if s.isJCL {
+		s.line("//*")
+		return
+	}
+	s.out.WriteByte('\n')
+}
+
+// comment writes text as wrapped comment lines. The text cannot escape from the comment:
+// line breaks, comment delimiters and continuation characters are neutralized.
+func (s *writer) comment(text string) {
+	for _, l := range strings.Split(plaintext.Wrap(plaintext.ASCII(text), commentWidth), "\n") {
+		s.out.WriteString(s.syntax.open + sanitizeComment(l) + s.syntax.close + "\n")
+	}
+}
+
+// sanitizeComment breaks up comment delimiters and keeps the line from ending in a
+// continuation character. MQSC joins the next line to one that ends in + or -.
+func sanitizeComment(l string) string {
+	l = strings.ReplaceAll(l, "*/", "* /")
+	l = strings.ReplaceAll(l, "/*", "/ *")
+	if strings.HasSuffix(l, "+") || strings.HasSuffix(l, "-") || strings.HasSuffix(l, `\`) {
+		l += " ."
+	}
+	return l
+}
+
+// writeStatements writes the statements of an action.
+func (s *writer) writeStatements(language mq.Language, action record.Action) {
+	if s.isPowerShell {
+		s.writePowerShellStatements(language, action)
+		return
+	}
+	if s.isShell {
+		s.writeShellStatements(language, action)
+		return
+	}
+	for _, text := range statements(action) {
+		s.writeStatement(language, text)
+	}
+}
+
+// writeStatement writes a statement that has passed [statementBlocker].
+func (s *writer) writeStatement(language mq.Language, text string) {
+	if language == mq.CL {
+		text = foldCL(text)
+	}
+	s.out.WriteString(text + "\n")
+}

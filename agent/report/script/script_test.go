@@ -1,0 +1,217 @@
+package script
+
+import (
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/fixture"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
+)
+
+const testBanner = "DRY RUN"
+
+// commandLines returns the lines of a CL script that are not comments.
+func commandLines(text string) []string {
+	var result []string
+	for _, l := range strings.Split(text, "\n") {
+		if l != "" && !strings.HasPrefix(l, "/*") {
+			result = append(result, l)
+		}
+	}
+	return result
+}
+
+func TestCLScript(t *testing.T) {
+	got := commandLines(Render(fixture.Figure1(), testBanner))
+	want := []string{
+		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*NONE)",
+		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*NONE)",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+// An action that mqhk would refuse to run is commented out.
+func TestCLScriptBlocksUnsafeActions(t *testing.T) {
+	change := func(f func(*record.Target)) record.Record {
+		r := fixture.Figure1()
+		f(&r.Targets[0])
+		return r
+	}
+	for name, r := range map[string]record.Record{
+		"several policies": fixture.ThreePolicies(),
+		"a critical finding": change(func(t *record.Target) {
+			t.Findings = []finding.Finding{finding.New(finding.MarkMissing, "AMQ7462 is not known.")}
+		}),
+		"no plan":             change(func(t *record.Target) { t.Error = "killed" }),
+		"done already":        change(func(t *record.Target) { t.Actions[0].Outcome, t.Actions[1].Outcome = "done", "done" }),
+		"unknown outcome":     change(func(t *record.Target) { t.Actions[0].Outcome = "unknown" }),
+		"no statement":        change(func(t *record.Target) { t.Actions[0].Command = "" }),
+		"no language":         change(func(t *record.Target) { t.Actions[0].Language = "" }),
+		"two lines":           change(func(t *record.Target) { t.Actions[0].Command += "\nDLTLIB QMORDERS" }),
+		"unknown dependency":  change(func(t *record.Target) { t.Actions[0].After = []string{"nothing"} }),
+		"dependency cycle":    change(func(t *record.Target) { t.Actions[0].After = []string{t.Actions[1].ID} }),
+		"no actions":          change(func(t *record.Target) { t.Actions = nil }),
+		"a comment left open": change(func(t *record.Target) { t.Actions[0].Command += " /* and" }),
+		"archive without command": change(func(t *record.Target) {
+			save := record.Action{ID: "save", Kind: "archive", Object: t.Actions[0].Object, QueueManager: t.Name}
+			t.Actions = append([]record.Action{save}, t.Actions...)
+		}),
+	} {
+		if got := commandLines(Render(r, testBanner)); len(got) > 0 {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+// A save precedes the delete that depends on it, whatever the plan order.
+func TestScriptSavesFirst(t *testing.T) {
+	r := fixture.Archived()
+	actions := r.Targets[0].Actions
+	slices.Reverse(actions)
+	got := commandLines(Render(r, testBanner))
+	var verbs []string
+	for _, l := range got {
+		if !strings.HasPrefix(l, " ") {
+			verbs = append(verbs, strings.Fields(l)[0])
+		}
+	}
+	if !slices.Equal(verbs, []string{"SAVOBJ", "DLTJRNRCV", "SAVOBJ", "DLTJRNRCV"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestScriptComments(t *testing.T) {
+	for _, test := range []struct {
+		language mq.Language
+		text     string
+		want     string
+	}{
+		{mq.CL, "x */ DLTLIB */ /* y\nz", "/* x * / DLTLIB * / / * y z */\n"},
+		{mq.CL, "**//*/", "/* ** // * / */\n"},
+		{mq.MQSC, "ends in +", "* ends in + .\n"},
+		{mq.CTL, `ends in \`, "# ends in \\ .\n"},
+		{mq.CTL, "a\r\nrm x", "# a  rm x\n"},
+	} {
+		s := writer{syntax: commentSyntaxFor(test.language)}
+		s.comment(test.text)
+		if got := s.out.String(); strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(test.want), " ") || strings.Count(got, "\n") != 1 {
+			t.Errorf("%q became %q", test.text, got)
+		}
+	}
+}
+
+func TestStatementBlocker(t *testing.T) {
+	for _, test := range []struct {
+		language mq.Language
+		text     string
+		safe     bool
+	}{
+		{mq.CL, "DLTJRNRCV JRNRCV(QMSATURN.Q/AMQA000001) DLTOPT(*NONE)", true},
+		{mq.CL, "SAVOBJ OBJ(A) LIB(QMA) TEXT('a /* b')", true},
+		{mq.CL, "DSPOBJD OBJ(QMA/*ALL)", true},
+		{mq.CL, "DLTJRNRCV JRNRCV(A) /*", false},
+		{mq.CL, "DLTJRNRCV JRNRCV(A", false},
+		{mq.CL, "DLTJRNRCV JRNRCV('A)", false},
+		{mq.CL, "DLTJRNRCV JRNRCV(A) +", false},
+		{mq.CL, "DLTJRNRCV JRNRCV(A)\x1b", false},
+		{mq.MQSC, "SET LOG ARCHIVED(S0000001.LOG)", true},
+		{mq.MQSC, "SET LOG ARCHIVED(S0000001.LOG); DELETE QLOCAL(X)", false},
+		{mq.MQSC, "* comment", false},
+		{mq.CTL, "rcdmqimg -m QM1 -t all '*'", true},
+		{mq.CTL, "rcdmqimg -m QM1; rm x", false},
+		{mq.CTL, "rcdmqimg -m $(x)", false},
+		{mq.MVS, "D GRS", false},
+		{"", "X", false},
+	} {
+		if reason := statementBlocker(test.language, test.text); (reason == "") != test.safe {
+			t.Errorf("%s %q: %q", test.language, test.text, reason)
+		}
+	}
+}
+
+// Joining the folded lines as CL does yields the original statement.
+func TestFoldCL(t *testing.T) {
+	text := "SAVOBJ OBJ(AMQA000001 AMQA000002) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQHK/AMQA000001) TEXT('it''s  (one') CLEAR(*ALL)"
+	folded := foldCL(text)
+	joined := ""
+	for _, l := range strings.Split(folded, "\n") {
+		if len(l) > clWidth+1 {
+			t.Errorf("%d columns: %q", len(l), l)
+		}
+		joined += strings.TrimSuffix(strings.TrimLeft(l, " "), "+")
+	}
+	if joined != text || !strings.Contains(folded, "\n") {
+		t.Errorf("got %q", folded)
+	}
+}
+
+// No text can escape from a comment, and folding does not change a statement.
+func FuzzCommentAndFold(f *testing.F) {
+	for _, seed := range []string{"", "AMQA000001", "\x1b]0;x\a", "*/ DLTLIB QM */", "**//", "a\u202eb", "\xc2", "x -", "|`<&"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		s := writer{syntax: blockComment}
+		s.comment(text)
+		for _, l := range strings.Split(strings.TrimSuffix(s.out.String(), "\n"), "\n") {
+			if !strings.HasPrefix(l, "/* ") || strings.Index(l, "*/") != len(l)-2 || strings.Count(l, "/*") != 1 {
+				t.Fatalf("malformed comment %q", l)
+			}
+		}
+		if statementBlocker("CL", text) == "" {
+			if joined := strings.Join(strings.Fields(strings.ReplaceAll(foldCL(text), " +\n", " ")), " "); joined != strings.Join(strings.Fields(text), " ") {
+				t.Fatalf("folded %q into %q", text, joined)
+			}
+		}
+	})
+}
+
+// Untrusted text cannot escape from a comment or add a line to a script.
+func TestUntrustedTextCannotInject(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		r := fixture.Hostile(t)
+		checkScript(t, Render(r, testBanner), r.Targets[0])
+	})
+}
+
+// shellBoilerplate matches the lines of a shell script that are neither comments nor
+// statements.
+var shellBoilerplate = regexp.MustCompile("^(#!/bin/sh|extent '[^'`]+'|runmqsc [A-Za-z0-9._/%]{1,48} <<'MQSC'|MQSC)$")
+
+func checkScript(t *rapid.T, text string, target record.Target) {
+	statements := 0
+	shell := strings.HasPrefix(text, "#!/bin/sh\n")
+	if shell {
+		parse := exec.CommandContext(t.Context(), "sh", "-n")
+		parse.Stdin = strings.NewReader(text)
+		if output, err := parse.CombinedOutput(); err != nil {
+			t.Fatalf("sh -n: %v: %s", err, output)
+		}
+	}
+	for _, l := range strings.Split(text, "\n") {
+		switch {
+		case l == "", strings.HasPrefix(l, "# "), strings.HasPrefix(l, "* "):
+		case strings.HasPrefix(l, "/* ") && strings.HasSuffix(l, " */") && strings.Count(l, "*/") == 1 && strings.Count(l, "/*") == 1:
+		case target.Platform == "zos" && (l == "//*" || strings.HasPrefix(l, "//* ")):
+		case shell && (shellBoilerplate.MatchString(l) || slices.Contains(shellPrologue, l)):
+		case l == target.Actions[0].Command:
+			statements++
+		default:
+			t.Fatalf("neither comment nor statement: %q", l)
+		}
+	}
+	if statements > 0 && (statements > 1 || summary.CountCritical(target) > 0 || target.Error != "") {
+		t.Fatalf("%d statements to submit", statements)
+	}
+}

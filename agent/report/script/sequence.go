@@ -1,0 +1,175 @@
+package script
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/summary"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// sequence tracks the actions of a plan and their dependencies while the script is
+// written.
+type sequence struct {
+	actions        []record.Action
+	usesFiles      bool // segments are files that mqhk copies itself
+	byID           map[string]int
+	archiveActions map[segmentKey][]int // indexes of the actions that archive each segment
+	needsStoreCopy map[segmentKey]bool  // segments that are eligible only because a store has a copy
+	done           []bool               // by index: already done, or written as a command
+	firstBlocked   map[string]string    // by queue manager: object of the oldest delete that is not done
+}
+
+type segmentKey struct{ manager, object string }
+
+// inStoreReason is the verdict reason of a segment that recovery still needs but that may
+// be deleted because a store has a copy.
+const inStoreReason = "in-store"
+
+func newSequence(plan record.Target) sequence {
+	s := sequence{
+		actions: plan.Actions, usesFiles: mq.Platform(plan.Platform) == mq.Multiplatforms,
+		byID: map[string]int{}, archiveActions: map[segmentKey][]int{}, needsStoreCopy: map[segmentKey]bool{},
+		done: make([]bool, len(plan.Actions)), firstBlocked: map[string]string{},
+	}
+	for _, segment := range plan.Segments {
+		if segment.Verdict == recovery.Delete.String() && segment.Reason == inStoreReason {
+			s.needsStoreCopy[segmentKey{segment.QueueManager, segment.Name}] = true
+		}
+	}
+	for i, action := range plan.Actions {
+		s.byID[action.ID] = i
+		if kind := plugins.Kind(action.Kind); kind == plugins.KindArchive || kind == plugins.KindMarkArchived {
+			key := segmentKey{action.QueueManager, action.Object}
+			s.archiveActions[key] = append(s.archiveActions[key], i)
+		}
+	}
+	return s
+}
+
+// dependencies returns the indexes of the actions that must be done before action i:
+// those it names and, for a delete, any that archive the same segment. unknown is a named
+// ID that is not in the plan.
+func (s sequence) dependencies(i int) (before []int, unknown string) {
+	action := s.actions[i]
+	for _, id := range action.After {
+		at, ok := s.byID[id]
+		if !ok {
+			unknown = id
+			continue
+		}
+		before = append(before, at)
+	}
+	if plugins.Kind(action.Kind) == plugins.KindDelete {
+		before = append(before, s.archiveActions[segmentKey{action.QueueManager, action.Object}]...)
+	}
+	return before, unknown
+}
+
+// order returns the action indexes in plan order, except that dependencies come first.
+// Actions in a dependency cycle are rejected later by [sequence.blocker].
+func (s sequence) order() []int {
+	var result []int
+	seen := make([]bool, len(s.actions))
+	var visit func(i int)
+	visit = func(i int) {
+		if seen[i] {
+			return
+		}
+		seen[i] = true
+		before, _ := s.dependencies(i)
+		for _, j := range before {
+			visit(j)
+		}
+		result = append(result, i)
+	}
+	for i := range s.actions {
+		visit(i)
+	}
+	return result
+}
+
+// blocker returns the reason why action i must not be submitted, given the results
+// recorded so far, or "".
+func (s sequence) blocker(i int) string {
+	action := s.actions[i]
+	state := summary.Outcome(action)
+	switch {
+	case state == plugins.Done:
+		return "mqhk has already done this."
+	case state != plugins.Planned:
+		return fmt.Sprintf("mqhk attempted or skipped this action (%s); check the system first.", state)
+	case action.Command == "" && s.usesFiles && plugins.Kind(action.Kind) == plugins.KindArchive:
+		return "only mqhk can archive and verify this file: use mqhk run --apply. A " +
+			"manual copy has no manifest in the store, so mqhk cannot restore it."
+	case action.Command == "":
+		return noCommandReason(plugins.Kind(action.Kind))
+	}
+	for _, text := range statements(action) {
+		if reason := statementBlocker(mq.Language(action.Language), text); reason != "" {
+			return reason
+		}
+	}
+	before, unknown := s.dependencies(i)
+	if unknown != "" {
+		return fmt.Sprintf("it depends on action %s, which is not in this plan.", unknown)
+	}
+	for _, j := range before {
+		if !s.done[j] {
+			return fmt.Sprintf("it depends on %s %s, which is not done and has no command above.", s.actions[j].Kind, s.actions[j].Object)
+		}
+	}
+	return s.deleteBlocker(i)
+}
+
+// deleteBlocker applies the additional checks for deletes. Whatever dependencies the plan
+// declares, no segment is deleted after an older one that remains. A file that recovery
+// needs is deleted only right after its copy is verified.
+func (s sequence) deleteBlocker(i int) string {
+	action := s.actions[i]
+	if plugins.Kind(action.Kind) != plugins.KindDelete {
+		return ""
+	}
+	name := action.Object[strings.LastIndexByte(action.Object, '/')+1:]
+	if s.usesFiles && s.needsStoreCopy[segmentKey{action.QueueManager, name}] {
+		return "recovery still needs this file, so its copy in the store must be verified first: use mqhk run --apply."
+	}
+	if before := s.firstBlocked[action.QueueManager]; before != "" {
+		return fmt.Sprintf("the delete of %s is not done, and older segments must be deleted first.", before)
+	}
+	return ""
+}
+
+// setDone records whether action i is done or will be by the script.
+func (s sequence) setDone(i int, done bool) {
+	action := s.actions[i]
+	if s.done[i] = done; done || plugins.Kind(action.Kind) != plugins.KindDelete {
+		return
+	}
+	if s.firstBlocked[action.QueueManager] == "" {
+		s.firstBlocked[action.QueueManager] = action.Object
+	}
+}
+
+// statements returns the preparatory statements of an action, such as creating a save
+// file, followed by its command.
+func statements(action record.Action) []string {
+	return append(slices.Clone(action.Prepare), action.Command)
+}
+
+func noCommandReason(kind plugins.Kind) string {
+	switch kind {
+	case plugins.KindArchive:
+		return "mqhk copies it to the store and verifies the copy; there is no equivalent command."
+	case plugins.KindAlert:
+		return "it is only a notification."
+	case plugins.KindCustom:
+		return "the plugin performs this action; there is no equivalent command."
+	default:
+		return "the plan has no command for it."
+	}
+}

@@ -1,0 +1,153 @@
+package script
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// shellPrologue stops the script at the first error and defines the check that precedes
+// each delete. The check rejects symbolic links.
+var shellPrologue = []string{
+	`set -eu`,
+	`LC_ALL=C; export LC_ALL`,
+	`extent() {`,
+	`    if test -f "$1" && test ! -L "$1"; then return 0; fi`,
+	`    echo "$1 is missing or not a regular file: stopping" >&2; exit 1`,
+	`}`,
+}
+
+func (s *writer) writePrologue() {
+	s.blank()
+	lines := shellPrologue
+	if s.isPowerShell {
+		lines = powerShellPrologue
+	}
+	for _, text := range lines {
+		s.line(text)
+	}
+}
+
+// writeShellInstructions explains where and how to run the script.
+func (s *writer) writeShellInstructions(plan record.Target) {
+	howToRun := "Run it with sh"
+	if s.isPowerShell {
+		howToRun = "Save it as a .ps1 file and run it with PowerShell"
+	}
+	s.comment(howToRun + " on the host of " + plan.Name + ", as a member of group mqm, with runmqsc in PATH (setmqenv). It stops at the first failed command or missing extent.")
+	for _, action := range plan.Actions {
+		if kind := plugins.Kind(action.Kind); kind == plugins.KindDelete {
+			s.comment("First check that RECLOG and MEDIALOG in DISPLAY QMSTATUS have not moved back since they " +
+				"were observed, and that the queue manager has not been restored or re-created.")
+			break
+		}
+	}
+	for _, action := range plan.Actions {
+		if kind := plugins.Kind(action.Kind); kind == plugins.KindArchive || kind == plugins.KindMarkArchived {
+			s.comment("Archive actions and everything that depends on them are commented out, because mqhk archive " +
+				"restore can restore only copies that mqhk made. Use mqhk run --apply to perform them.")
+			return
+		}
+	}
+}
+
+// managerName matches a valid queue manager name.
+var managerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
+
+// heredocEnd terminates the here-document passed to runmqsc.
+const heredocEnd = "MQSC"
+
+// shellBlocker returns the reason why an action cannot be in a shell script, or "".
+func shellBlocker(action record.Action) string {
+	switch mq.Language(action.Language) {
+	case mq.CTL:
+	case mq.MQSC:
+		if !managerName.MatchString(action.QueueManager) {
+			return fmt.Sprintf("%q is not a valid queue manager name.", action.QueueManager)
+		}
+		if slices.Contains(statements(action), heredocEnd) {
+			return "the command would end the here-document."
+		}
+	default:
+		return action.Language + " commands cannot be run from a shell."
+	}
+	switch plugins.Kind(action.Kind) {
+	case plugins.KindMarkArchived: // SET LOG ARCHIVED
+		return "the queue manager may reuse the extent immediately, so its copy must be verified first: use mqhk run --apply."
+	case plugins.KindDelete:
+		if _, ok := quotePath(action.Object); !ok {
+			return "the extent path contains a shell metacharacter."
+		}
+	}
+	return ""
+}
+
+// quotePath quotes a path for the shell. It returns false if the path is empty, is not
+// printable or contains quotes that [statementBlocker] would reject.
+func quotePath(path string) (string, bool) {
+	word, ok := shell.Word(path)
+	return word, ok && path != "" && !strings.ContainsAny(path, "'`")
+}
+
+// writeShellStatements writes the statements of an action. MQSC is piped to runmqsc,
+// whose exit code reports failure. A delete first checks that the extent exists.
+func (s *writer) writeShellStatements(language mq.Language, action record.Action) {
+	if plugins.Kind(action.Kind) == plugins.KindDelete {
+		word, _ := quotePath(action.Object)
+		s.line("extent " + word)
+	}
+	for _, text := range statements(action) {
+		if language != mq.MQSC {
+			s.line(text)
+			continue
+		}
+		s.line("runmqsc " + action.QueueManager + " <<'" + heredocEnd + "'")
+		s.line(text)
+		s.line(heredocEnd)
+	}
+}
+
+// powerShellPrologue stops the script at the first error and defines the check
+// that precedes each delete.
+var powerShellPrologue = []string{
+	`$ErrorActionPreference = 'Stop'`,
+	`function Assert-Extent($Path) {`,
+	`    $item = Get-Item -LiteralPath $Path`,
+	`    if ($item.PSIsContainer -or $item.LinkType) { throw "$Path is not a regular file" }`,
+	`}`,
+}
+
+// powerShellBlocker returns the reason why an action cannot be in a PowerShell script, or
+// "". Windows PowerShell reads a script in the system code page, where bytes of UTF-8
+// text can become quotes.
+func powerShellBlocker(action record.Action) string {
+	if strings.ContainsFunc(action.Object+strings.Join(statements(action), ""), func(r rune) bool { return r > unicode.MaxASCII }) {
+		return "it contains non-ASCII characters, which PowerShell may misread in a script; run it by hand."
+	}
+	return ""
+}
+
+// writePowerShellStatements writes the statements of an action. PowerShell ignores the
+// exit code of a program unless the script checks it.
+func (s *writer) writePowerShellStatements(language mq.Language, action record.Action) {
+	isDelete := plugins.Kind(action.Kind) == plugins.KindDelete
+	if isDelete {
+		s.line("Assert-Extent " + shell.PowerShellString(action.Object))
+	}
+	for _, text := range statements(action) {
+		if language == mq.MQSC {
+			text = shell.PowerShellString(text) + " | runmqsc " + shell.PowerShellString(action.QueueManager)
+		}
+		s.line(text)
+		if !isDelete {
+			s.line("if ($LASTEXITCODE -ne 0) { exit $LASTEXITCODE }")
+		}
+	}
+}

@@ -1,0 +1,244 @@
+package script
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/fixture"
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// shellEnv is a temporary directory with log extents and a fake runmqsc.
+type shellEnv struct {
+	t             *testing.T
+	dir, log, bin string
+}
+
+func newShellEnv(t *testing.T) shellEnv {
+	t.Helper()
+	folder := filepath.Join(t.TempDir(), "with blanks")
+	e := shellEnv{t, folder, filepath.Join(folder, "log", "active"), filepath.Join(folder, "bin")}
+	for _, dir := range []string{e.log, e.bin} {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for number := 100; number < 105; number++ {
+		if err := os.WriteFile(e.path(number), fmt.Appendf(nil, "log %d", number), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The fake records its input and fails for unexpected queue managers and commands.
+	fake := "#!/bin/sh\ncat > '" + e.bin + "/input'\ntest \"$1\" = QM1 || exit 20\ngrep -q 'ALTER QMGR DESCR(x)' '" + e.bin + "/input' || exit 10\n"
+	if err := os.WriteFile(filepath.Join(e.bin, "runmqsc"), []byte(fake), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+func (e shellEnv) path(number int) string {
+	return filepath.Join(e.log, fmt.Sprintf("S%07d.LOG", number))
+}
+
+// addAction adds an action on an extent to a plan. A delete depends on all earlier
+// deletes, and every action on an earlier archive of its extent.
+func (e shellEnv) addAction(target *record.Target, kind, language string, number int, command string) {
+	action := record.Action{ID: fmt.Sprintf("%s-%d", kind, number), Kind: kind, QueueManager: "QM1", Language: language, Object: e.path(number), Command: command}
+	for _, before := range target.Actions {
+		if kind == before.Kind && kind == "delete" || before.Kind == "archive" && before.Object == action.Object {
+			action.After = append(action.After, before.ID)
+		}
+	}
+	target.Actions = append(target.Actions, action)
+}
+
+func (e shellEnv) addDelete(target *record.Target, number int) {
+	e.addAction(target, "delete", "CTL", number, "rm -- '"+e.path(number)+"'")
+}
+
+// plan returns a plan that deletes three extents without archiving and runs one MQSC
+// command.
+func (e shellEnv) plan() record.Target {
+	target := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p"}
+	for number := 100; number < 103; number++ {
+		e.addDelete(&target, number)
+	}
+	e.addAction(&target, "command", "MQSC", 0, "ALTER QMGR DESCR(x)")
+	return target
+}
+
+// run runs the script of a plan.
+func (e shellEnv) run(target record.Target) (string, error) {
+	e.t.Helper()
+	file := filepath.Join(e.dir, "script")
+	if err := os.WriteFile(file, []byte(Render(fixture.NewRecord(target), testBanner)), 0o600); err != nil {
+		e.t.Fatal(err)
+	}
+	if output, err := exec.CommandContext(e.t.Context(), "sh", "-n", file).CombinedOutput(); err != nil {
+		e.t.Fatalf("sh -n: %v: %s", err, output)
+	}
+	cmd := exec.CommandContext(e.t.Context(), "sh", file)
+	cmd.Env = []string{"PATH=" + e.bin + ":" + os.Getenv("PATH")}
+	output, err := cmd.CombinedOutput()
+	return string(output), err
+}
+
+func (e shellEnv) listDir(dir string) []string {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		e.t.Fatal(err)
+	}
+	var names []string
+	for _, entry := range entries {
+		names = append(names, entry.Name())
+	}
+	return names
+}
+
+func TestShellScriptRuns(t *testing.T) {
+	e := newShellEnv(t)
+	if output, err := e.run(e.plan()); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	if names := e.listDir(e.log); !slices.Equal(names, []string{"S0000103.LOG", "S0000104.LOG"}) {
+		t.Errorf("left: %q", names)
+	}
+	if input, err := os.ReadFile(filepath.Join(e.bin, "input")); err != nil || string(input) != "ALTER QMGR DESCR(x)\n" {
+		t.Errorf("%v, %q", err, input)
+	}
+	if output, err := e.run(e.plan()); err == nil || !strings.Contains(output, "S0000100.LOG is missing") {
+		t.Errorf("again: %v: %s", err, output)
+	}
+}
+
+// mqhk can restore only copies that it made, so the script must comment out archive
+// actions, whatever depends on them and all later deletes, in any plan order. The same
+// applies to SET LOG ARCHIVED and to deletes that rely on a copy in the store.
+func TestShellScriptDoesNotArchive(t *testing.T) {
+	for name, test := range map[string]struct {
+		plan      func(shellEnv, *record.Target)
+		remaining []string
+	}{
+		"archive first": {func(e shellEnv, t *record.Target) {
+			e.addDelete(t, 100)
+			e.addAction(t, "archive", "", 101, "")
+			e.addDelete(t, 101)
+			e.addDelete(t, 102)
+		}, []string{"S0000101.LOG", "S0000102.LOG", "S0000103.LOG", "S0000104.LOG"}},
+		"delete without dependencies": {func(e shellEnv, t *record.Target) {
+			e.addAction(t, "archive", "", 101, "")
+			e.addDelete(t, 101)
+			e.addDelete(t, 102)
+			for i := range t.Actions {
+				t.Actions[i].After = nil
+			}
+		}, nil},
+		"newest first": {func(e shellEnv, t *record.Target) {
+			e.addAction(t, "archive", "", 101, "")
+			e.addDelete(t, 101)
+			slices.Reverse(t.Actions)
+		}, nil},
+		"copy in store": {func(e shellEnv, t *record.Target) {
+			t.Segments = []record.Segment{{Name: "S0000101.LOG", QueueManager: "QM1", Verdict: "delete", Reason: "in-store"}}
+			e.addDelete(t, 101)
+			e.addDelete(t, 102)
+		}, nil},
+		"LogManagement=Archive": {func(e shellEnv, t *record.Target) {
+			e.addAction(t, "archive", "", 100, "")
+			e.addAction(t, "mark-archived", "MQSC", 100, "SET LOG ARCHIVED(S0000100.LOG)")
+			e.addAction(t, "mark-archived", "MQSC", 101, "SET LOG ARCHIVED(S0000101.LOG)")
+		}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newShellEnv(t)
+			target := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p"}
+			test.plan(e, &target)
+			output, err := e.run(target)
+			want := test.remaining
+			if want == nil {
+				want = []string{"S0000100.LOG", "S0000101.LOG", "S0000102.LOG", "S0000103.LOG", "S0000104.LOG"}
+			}
+			if names := e.listDir(e.log); err != nil || !slices.Equal(names, want) {
+				t.Errorf("%v: %s; left: %q", err, output, names)
+			}
+			if input, err := os.ReadFile(filepath.Join(e.bin, "input")); err == nil {
+				t.Errorf("unexpected runmqsc input %s", input)
+			}
+			if text := Render(fixture.NewRecord(target), testBanner); !strings.Contains(strings.ReplaceAll(text, "\n# ", " "), "mqhk run --apply") {
+				t.Error(text)
+			}
+		})
+	}
+}
+
+func TestShellScriptStopsAtFirstFailure(t *testing.T) {
+	for name, test := range map[string]struct {
+		setup     func(shellEnv) error
+		remaining int // extents
+	}{
+		"second extent missing": {func(e shellEnv) error { return os.Remove(e.path(101)) }, 3},
+		"extent is a symlink": {func(e shellEnv) error {
+			return errors.Join(os.Remove(e.path(100)), os.Symlink(e.path(104), e.path(100)))
+		}, 5},
+		"third extent missing": {func(e shellEnv) error { return os.Remove(e.path(102)) }, 2},
+		"runmqsc fails": {func(e shellEnv) error {
+			return os.WriteFile(filepath.Join(e.bin, "runmqsc"), []byte("#!/bin/sh\nexit 10\n"), 0o600)
+		}, 2},
+		"runmqsc missing": {func(e shellEnv) error { return os.Remove(filepath.Join(e.bin, "runmqsc")) }, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newShellEnv(t)
+			if err := test.setup(e); err != nil {
+				t.Fatal(err)
+			}
+			output, err := e.run(e.plan())
+			if names := e.listDir(e.log); err == nil || len(names) != test.remaining {
+				t.Errorf("%v: %s; left: %q", err, output, names)
+			}
+		})
+	}
+}
+
+func TestShellScriptBlocksUnsafeActions(t *testing.T) {
+	e := newShellEnv(t)
+	for name, modify := range map[string]func(*record.Target){
+		"critical":            func(t *record.Target) { t.Findings = []finding.Finding{finding.New(finding.MarkMissing, "x")} },
+		"a quote in the path": func(t *record.Target) { injectIntoPaths(t, "it's") },
+		"invalid queue manager name": func(t *record.Target) {
+			for i := range t.Actions {
+				t.Actions[i].QueueManager, t.Actions[i].Language = "QM1;x", "MQSC"
+			}
+		},
+		"a second command": func(t *record.Target) {
+			for i := range t.Actions {
+				t.Actions[i].Command += "; rm -r x"
+			}
+		},
+		"another language": func(t *record.Target) {
+			for i := range t.Actions {
+				t.Actions[i].Language = "CL"
+			}
+		},
+	} {
+		target := e.plan()
+		modify(&target)
+		output, err := e.run(target)
+		if names := e.listDir(e.log); err != nil || len(names) != 5 {
+			t.Errorf("%s: %v: %s; left: %q", name, err, output, names)
+		}
+	}
+}
+
+func injectIntoPaths(target *record.Target, word string) {
+	for i := range target.Actions {
+		a := &target.Actions[i]
+		a.Object = strings.ReplaceAll(a.Object, "with", word)
+	}
+}

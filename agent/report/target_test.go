@@ -1,0 +1,208 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/report/internal/fixture"
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+const longDir = "/var/mqm/log/A!QUEUE!MANAGER!WITH!A!NAME!OF!FORTY!EIGHT!CHARS/active"
+
+// extentPlan returns a plan for ten 4 KiB extents: two to delete, four to archive and
+// delete, and four to keep.
+func extentPlan(outcome string) record.Target {
+	t := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "fast-startup", Task: "extents", Plugin: "archive", Strategy: "fast-startup"}
+	t.Recovery.Promise = record.Promise{Restart: "at once", Rebuild: "restore first", StartUpDamage: "restore first"}
+	inStore := record.Readiness{Ready: "restore first", Needs: 8, OnSystem: 4, InStore: 4, First: "S0000102.LOG", Last: "S0000105.LOG"}
+	t.Recovery.Outlook = record.Outlook{Restart: fixture.OnSystem(4), Rebuild: inStore, StartUpDamage: inStore}
+	before := ""
+	for n := 100; n < 110; n++ {
+		name := fmt.Sprintf("S%07d.LOG", n)
+		s := record.Segment{Name: name, QueueManager: "QM1", Bytes: 4096, State: "online"}
+		add := func(kind, command string, after ...string) string {
+			a := record.Action{ID: fmt.Sprintf("%s-%d", kind, n), Kind: kind, QueueManager: "QM1", Object: longDir + "/" + name, Command: command, After: after, Outcome: outcome}
+			if command != "" {
+				a.Language = "CTL"
+			}
+			t.Actions = append(t.Actions, a)
+			return a.ID
+		}
+		after := []string{before}
+		if before == "" {
+			after = nil
+		}
+		switch {
+		case n < 102:
+			s.Verdict, s.Reason = "delete", "not-needed"
+		case n < 106:
+			s.Verdict, s.Reason = "archive+delete", "needed-save-first"
+			after = append(after, add("archive", ""))
+			t.Totals.Archive++
+		default:
+			s.Verdict, s.Reason = "keep", "needed-restart"
+			t.Totals.Keep++
+		}
+		t.Segments = append(t.Segments, s)
+		if n < 106 {
+			before = add("delete", "rm -- '"+longDir+"/"+name+"'", after...)
+			t.Totals.Delete++
+		}
+	}
+	t.Totals.Segments, t.Totals.BytesFreed, t.Totals.BytesKept = 10, 6*4096, 4*4096
+	return t
+}
+
+// The directory is printed once above the actions table, so that the table fits.
+func TestCommonDirPrintedOnce(t *testing.T) {
+	for _, verbose := range []bool{false, true} {
+		text := render(t, fixture.NewRecord(extentPlan("planned")), Options{Verbose: verbose})
+		if got := strings.Count(text, longDir); got != 1 || !strings.Contains(text, "All files are in "+longDir+"/") {
+			t.Errorf("%d times:\n%s", got, text)
+		}
+		for _, l := range strings.Split(text, "\n") {
+			if len(l) > DefaultWidth {
+				t.Errorf("%d columns: %q", len(l), l)
+			}
+		}
+	}
+	two := extentPlan("planned")
+	two.Actions[0].Object = "/elsewhere/S0000100.LOG"
+	if text := render(t, fixture.NewRecord(two), Options{}); strings.Contains(text, "All files are in") {
+		t.Error("a common directory is reported for files in two directories")
+	}
+}
+
+// mqhk copies and deletes files directly, so the report of an apply must not show an rm
+// command.
+func TestUnsentCommandsHidden(t *testing.T) {
+	planned := strings.Join(strings.Fields(render(t, fixture.NewRecord(extentPlan("planned")), Options{Verbose: true, Width: 200})), " ")
+	for _, want := range []string{"rm -- 'S0000100.LOG'", "no command: mqhk copies the file to the store and verifies the copy"} {
+		if !strings.Contains(planned, want) {
+			t.Errorf("%q is missing in\n%s", want, planned)
+		}
+	}
+	for _, outcome := range []string{"done", "failed", "unknown", "skipped"} {
+		r := fixture.NewRecord(extentPlan(outcome))
+		r.DryRun = false
+		for _, format := range []Format{Text, Markdown} {
+			if text := render(t, r, Options{Format: format, Verbose: true}); strings.Contains(text, "rm --") {
+				t.Errorf("%s as %s:\n%s", outcome, format, text)
+			}
+		}
+	}
+}
+
+// If a run deleted segments before its last plan, the totals say that they cover only
+// that plan.
+func TestReplanNote(t *testing.T) {
+	for deleted, want := range map[int]bool{6: false, 7: true} {
+		target := extentPlan("done")
+		target.ReadBack = &record.ReadBack{Deleted: deleted}
+		r := fixture.NewRecord(target)
+		r.DryRun = false
+		if got := strings.Contains(strings.Join(strings.Fields(render(t, r, Options{})), " "), "These totals cover only the last plan of this run."); got != want {
+			t.Errorf("%d deleted: %v", deleted, got)
+		}
+	}
+}
+
+// Without a store, segments to be archived and all newer ones remain. Every affected
+// section must say so.
+func TestNoStore(t *testing.T) {
+	for name, change := range map[string]func(*record.Target){
+		"extents":   func(*record.Target) {},
+		"receivers": func(t *record.Target) { t.Platform = "ibmi" },
+	} {
+		target := extentPlan("planned")
+		change(&target)
+		withStore := strings.Join(strings.Fields(render(t, fixture.NewRecord(target), Options{})), " ")
+		target.Totals.Waiting, target.Totals.BytesWaiting = 4, 4*4096
+		target.Findings = []finding.Finding{finding.New(finding.StoreNotConfigured, "no store")}
+		withoutStore := strings.Join(strings.Fields(render(t, fixture.NewRecord(target), Options{})), " ")
+		for _, want := range []string{
+			"NO STORE is available for archiving: only 2 of 6 " + name + " can be deleted.",
+			"media recovery reads 8 " + name + ": 4 on the system, 4 in the store once one is available,",
+			"The plan cannot be completed until a store is available for archiving. Remaining on the system for recovery until then: 4 " + name + ".",
+			"eligible for deletion 2, freeing 8.0 KiB (8192 bytes)",
+			"waiting for a store 4, which would free 16.0 KiB (16384 bytes)",
+			"to archive 4 (blocked: no store available)",
+			"space still in use 32.0 KiB (32768 bytes)",
+		} {
+			if !strings.Contains(withoutStore, want) {
+				t.Errorf("%q is missing in\n%s", want, withoutStore)
+			}
+			if strings.Contains(withStore, want) {
+				t.Errorf("unexpected %q in the report with a store", want)
+			}
+		}
+		other := extentPlan("planned")
+		change(&other)
+		other.Policy = "other"
+		compared := strings.Join(strings.Fields(render(t, fixture.NewRecord(target, other), Options{})), " ")
+		if want := "4, 16.0 KiB 0"; !strings.Contains(compared, want) {
+			t.Errorf("%q is missing in\n%s", want, compared)
+		}
+	}
+}
+
+// queuePlan returns the plan of a third-party plugin that inspects queues, not logs.
+func queuePlan(policy string) record.Target {
+	return record.Target{
+		Name: "QM1", Platform: "multiplatforms", Policy: policy, Task: "dead-letters", Plugin: "dlq", Strategy: "conservative",
+		Observed: "2026-05-28T02:00:00+02:00", NoLog: true, Actions: []record.Action{},
+		Findings: []finding.Finding{
+			{Severity: finding.Warning, Code: "queue-filling", Text: "PAYMENTS has 900 of 1000 messages."},
+			{Severity: finding.Warning, Code: "queue-filling", Text: "ORDERS has 950 of 1000 messages."},
+			{Severity: finding.Info, Code: "dlq-oldest", Text: "The oldest dead letter is 3 days old."},
+		},
+	}
+}
+
+// The report of a non-log plan has no log sections and lists unknown finding codes once
+// per plan.
+func TestNonLogPlan(t *testing.T) {
+	failed := queuePlan("third")
+	failed.NoLog, failed.Error, failed.Failure, failed.Findings = false, "plugin dlq: it is not locked", "plugin", nil
+	for name, targets := range map[string][]record.Target{
+		"one": {queuePlan("first")}, "side by side": {queuePlan("first"), queuePlan("second")}, "one failed": {queuePlan("first"), failed},
+	} {
+		text := render(t, fixture.NewRecord(targets...), Options{Format: Text})
+		for _, unwanted := range []string{"Recovery points", "unknown", "undetermined", "extent", "eligible for deletion", "media recovery", "Remedy", "Totals for all targets"} {
+			if strings.Contains(text, unwanted) {
+				t.Errorf("%s: unexpected %q in:\n%s", name, unwanted, text)
+			}
+		}
+		const strange = "documentation of plugin dlq: queue-filling,"
+		if folded := strings.Join(strings.Fields(text), " "); strings.Count(folded, strange) != strings.Count(folded, "950 of 1000") {
+			t.Errorf("%s: want %q once per plan in:\n%s", name, strange, text)
+		}
+	}
+	// A log plan next to it still has all sections.
+	log := queuePlan("fourth")
+	log.NoLog = false
+	text := render(t, fixture.NewRecord(log, queuePlan("first")), Options{Format: Text})
+	if strings.Count(text, "Recovery points") != 1 || !strings.Contains(text, "eligible for deletion") {
+		t.Errorf("wrong sections for one log plan and one non-log plan:\n%s", text)
+	}
+}
+
+// A chart without data does not leave an empty heading.
+func TestEmptyChartsOmitted(t *testing.T) {
+	r := fixture.Figure1()
+	r.Targets[0].Pictures = []record.Picture{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
+	if text := render(t, r, Options{}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Nobody knows") {
+		t.Error(text)
+	}
+}
+
+func TestUndrawableChartListed(t *testing.T) {
+	r := fixture.Figure1()
+	r.Targets[0].Pictures[0].Kind = "series"
+	if text := render(t, r, Options{}); !strings.Contains(text, "The chain of ORDERS (series)") || !strings.Contains(text, "media 13:09:07") {
+		t.Error(text)
+	}
+}
