@@ -149,8 +149,8 @@ func TestReadiness(t *testing.T) {
 			if r.answer != test.want || !strings.Contains(strings.Join(r.reasons, "; "), test.reason) {
 				t.Errorf("%s %v, want %s %q", r.answer, r.reasons, test.want, test.reason)
 			}
-			if whole, _ := pl.groupReadiness(); whole > r.answer {
-				t.Errorf("the group: %s", whole)
+			if overall, _ := pl.groupReadiness(); overall > r.answer {
+				t.Errorf("the group: %s", overall)
 			}
 		})
 	}

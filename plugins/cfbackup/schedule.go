@@ -41,34 +41,34 @@ type schedule struct {
 	imageBytes map[string]int64 // planned bytes per member
 }
 
-func (c schedule) candidate(name string) candidate {
-	for _, p := range c.candidates {
-		if p.name == name {
-			return p
+func (sched schedule) candidate(name string) candidate {
+	for _, c := range sched.candidates {
+		if c.name == name {
+			return c
 		}
 	}
 	return candidate{}
 }
 
-func (c schedule) hasEligibleMember() bool {
-	return slices.ContainsFunc(c.candidates, candidate.isEligible)
+func (sched schedule) hasEligibleMember() bool {
+	return slices.ContainsFunc(sched.candidates, candidate.isEligible)
 }
 
 // buildSchedule decides which structures to back up, and on which members.
 func (pl planner) buildSchedule() schedule {
-	c := schedule{candidates: pl.candidates(), imageBytes: map[string]int64{}}
+	sched := schedule{candidates: pl.candidates(), imageBytes: map[string]int64{}}
 	for _, s := range pl.group.Structures {
-		c.structures = append(c.structures, pl.planStructure(s, c.candidates))
+		sched.structures = append(sched.structures, pl.planStructure(s, sched.candidates))
 	}
-	slices.SortStableFunc(c.structures, func(a, b structurePlan) int {
+	slices.SortStableFunc(sched.structures, func(a, b structurePlan) int {
 		return cmp.Or(cmp.Compare(rank(a.disposition), rank(b.disposition)), cmp.Compare(pl.urgency(b.structure), pl.urgency(a.structure)), cmp.Compare(a.structure.Name, b.structure.Name))
 	})
-	pl.applyBudget(&c)
-	return c
+	pl.applyBudget(&sched)
+	return sched
 }
 
-func rank(c disposition) int {
-	if c == backUp {
+func rank(d disposition) int {
+	if d == backUp {
 		return 0
 	}
 	return 1

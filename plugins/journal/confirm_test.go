@@ -62,7 +62,7 @@ func TestConfirm(t *testing.T) {
 		{"queue manager ended after the images", ended(after), record, plugins.Done, "AMQA000051"},
 		{"queue manager ended before the images", ended(switched), record, plugins.Failed, "STATUS(ENDING)"},
 		{"queue manager ended before CHGJRN", ended(planned), attach, plugins.Failed, "STATUS(ENDING)"},
-		{"no response", ">>> QMGR QM1 ibmi\n", record, plugins.Unknown, "nobody answered"},
+		{"no response", ">>> QMGR QM1 ibmi\n", record, plugins.Unknown, "no response to"},
 		{"journaling stopped", switched + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TYPE,MESSAGE_TIMESTAMP,MESSAGE_TEXT,MESSAGE_KEY\n" +
 			"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-21-12.05.00,Entry not journaled to journal AMQAJRN in QMQM1. Reason code 1.,0001\n", record, plugins.Pending, "CPA7090"},
 	}

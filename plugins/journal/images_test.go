@@ -141,11 +141,11 @@ func TestImagesSkipped(t *testing.T) {
 		{"not enough space", edit(t, text, "free 32212254720", "free 10738000000"), nil, finding.ImageWouldNotFit,
 			"they would write up to 27.6 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
 		{"larger reserve", text, map[string]any{"images_leave_free": int64(30)}, finding.ImageWouldNotFit, "30.0 GiB is reserved"},
-		{"depths unknown", without("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "not answered: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
+		{"depths unknown", without("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 		{"sizes unknown", strings.ReplaceAll(noSizes, "AMQA000045,1,SAVED,100400", "AMQA000045,1,SAVED,"), nil, finding.ImageSizeUnknown, "neither queue file sizes (CURFSIZE) nor"},
 		{"pool unknown", edit(t, text, "JOURNAL_RECEIVER_ASP_NUMBER", "OTHER"), nil, finding.ImageSizeUnknown, "auxiliary storage pool is not known"},
-		{"free space unknown", without("SPACE QM1: *SYSTEM"), nil, finding.ImageSizeUnknown, "not answered: SPACE QM1: *SYSTEM"},
-		{"space not readable", edit(t, text, "free 32212254720", "free much"), nil, finding.ImageSizeUnknown, "free \"much\""},
+		{"free space unknown", without("SPACE QM1: *SYSTEM"), nil, finding.ImageSizeUnknown, "no response: SPACE QM1: *SYSTEM"},
+		{"space not readable", edit(t, text, "free 32212254720", "free much"), nil, finding.ImageSizeUnknown, "free space \"much\""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

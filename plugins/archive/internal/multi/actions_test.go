@@ -149,7 +149,7 @@ func TestBackupNotKept(t *testing.T) {
 		recovery.Need{Kind: recovery.DataBackup, From: 2, Source: "note 17 data-backup 2026-05-20T18:00:00Z"}, recovery.Need{Kind: recovery.Hold, From: 4, Source: "hold 7 case 4711"})
 	p := decide(facts, plantest.Bundled[0])
 	found := p.removerFindings()
-	want := "QM1: 3 extents, S0000101.LOG to S0000103.LOG: needed by note 17 data-backup 2026-05-20T18:00:00Z and hold 7 case 4711, and in no store; the queue manager knows nothing of that, and removes or reuses it itself; no copy is made because the task has no store"
+	want := "QM1: 3 extents, S0000101.LOG to S0000103.LOG: needed by note 17 data-backup 2026-05-20T18:00:00Z and hold 7 case 4711 and not in a store; the queue manager may remove or reuse it at any time; no copy is made because the task has no store"
 	if len(found) != 2 || found[1].Code != finding.BackupNotKept || found[1].Severity != finding.Critical || found[1].Text != want {
 		t.Errorf("%+v\nwant %s", found, want)
 	}

@@ -37,7 +37,7 @@ func TestImageResult(t *testing.T) {
 		{"unknown", "", nil, plugins.Unknown, "the media recovery point is unknown"},
 		{"ended", "S9999998.LOG", []finding.Finding{stopped}, plugins.Failed, "STATUS(QUIESCING)"},
 		{"ended after the images", "S0000003.LOG", []finding.Finding{stopped}, plugins.Done, "S0000003.LOG"},
-		{"unreadable", "S0000003.LOG", []finding.Finding{finding.New(finding.NotAnswered, "QM1: nobody answered")}, plugins.Unknown, "nobody answered"},
+		{"unreadable", "S0000003.LOG", []finding.Finding{finding.New(finding.NotAnswered, "QM1: no response")}, plugins.Unknown, "no response"},
 		{"a warning", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, plugins.Pending, "S9999998.LOG"},
 	}
 	for _, test := range tests {
