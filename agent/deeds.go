@@ -5,36 +5,36 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Deeds is what a run did, as its record tells.
-type Deeds struct {
-	Deletes int   `json:"deletes"`     // deletes that were planned
-	Deleted int   `json:"deleted"`     // of these, that are done
-	Saved   int   `json:"saved"`       // copies that were made, read back and compared
-	Freed   int64 `json:"bytes_freed"` // of what was looked for at the end and is gone
+// RunSummary counts what a run did.
+type Deeds /*rename:Deeds:RunSummary*/ struct {
+	Deletes int   `json:"deletes"`     // deletes planned
+	Deleted int   `json:"deleted"`     // deletes completed
+	Saved   int   `json:"saved"`       // copies archived and verified
+	Freed   int64 `json:"bytes_freed"` // bytes confirmed as freed
 }
 
-// DeedsOf adds up what a run did on all targets. Of a plan it is nothing but
-// the deletes that were planned.
-func DeedsOf(record record.Record) Deeds {
-	var d Deeds
-	for _, t := range record.Targets {
+// Summarize sums the actions of a run over all targets. For a dry run only Deletes is
+// set.
+func DeedsOf /*rename:DeedsOf:Summarize*/ (rec record.Record) Deeds {
+	var summary Deeds
+	for _, t := range rec.Targets {
 		for _, a := range t.Actions {
 			done := a.Outcome == string(plugins.Done)
 			switch plugins.Kind(a.Kind) {
 			case plugins.KindDelete:
-				d.Deletes++
+				summary.Deletes++
 				if done {
-					d.Deleted++
+					summary.Deleted++
 				}
 			case plugins.KindArchive:
 				if done {
-					d.Saved++
+					summary.Saved++
 				}
 			}
 		}
 		if t.ReadBack != nil {
-			d.Freed += t.ReadBack.BytesFreed
+			summary.Freed += t.ReadBack.BytesFreed
 		}
 	}
-	return d
+	return summary
 }

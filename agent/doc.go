@@ -1,8 +1,7 @@
-// Package agent stays, and runs the tasks of policies on their schedules.
+// Package agent is the daemon that runs the tasks of policies on their schedules.
 //
-// A firing of a schedule is one run of one task over the targets that it
-// matches. What a run does is not known here: the agent is given a [Runner].
-// That a firing runs once, however many agents there are, is the ledger's doing:
-// the runner claims it there by its key. What nobody ran is written there too,
-// so that it shows, and an agent that starts learns from it what was missed.
+// A scheduled run executes one task on all targets it matches. The work itself is done by
+// a [Runner], which claims the run in the ledger by its key, so that it runs once even if
+// there are several agents. Missed runs are also recorded in the ledger, which the agent
+// reads at startup.
 package agent

@@ -10,52 +10,51 @@ import (
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
-// Firing is one run that is due.
-type Firing struct {
+// ScheduledRun is a run of a task that is due.
+type Firing /*rename:Firing:ScheduledRun*/ struct {
 	Task Task
-	Key  string    // the time that it is written for (schedule.Firing): what it is claimed by
-	At   time.Time // its moment, in the schedule's zone, before any jitter
-	// Late is how long after its start it begins; 0: it is on time.
+	Key  string    // identifies the run in the ledger; see [schedule.Occurrence]
+	At   time.Time // scheduled time in the schedule's zone, without jitter
+	// Late is the delay after the planned start, or 0 if the run is on time.
 	Late time.Duration
-	// MadeUp is the number of earlier missed firings that it stands for too.
-	MadeUp int
+	// Coalesced is the number of earlier missed runs that this run replaces.
+	Coalesced int
 }
 
-// Runner does one run: Firing.Task on its targets, in its mode. It claims the
-// firing in the ledger for each target under [Task.Name] and Firing.Key; what
-// others have is in Run.Skipped of the record, and is no error.
+// Runner executes a scheduled run in its task's mode. For each target it claims the run
+// in the ledger under [Task.Name] and the run's Key. A target claimed by another agent is
+// not an error; it is listed in the record's Run.Skipped.
 //
-// When ctx ends it finishes the action it is at, records the run, and returns.
-// A claim that it leaves behind, as it died, lasts [Lease].
-type Runner func(ctx context.Context, firing Firing) (record.Record, error)
+// When ctx is cancelled, the Runner finishes its current action, records the run and
+// returns. If the process dies, its claims expire after [LeaseTTL].
+type Runner func(ctx context.Context, scheduled Firing) (record.Record, error)
 
-// Lease is how long a claim lasts without a sign of life of who has it.
-const Lease = 2 * time.Minute
+// LeaseTTL is how long a claim lasts unless it is renewed.
+const Lease = /*rename:Lease:LeaseTTL*/ 2 * time.Minute
 
-// Ledger is what the agent needs of the ledger.
+// Ledger is the part of [ledger.Ledger] that the agent uses.
 type Ledger interface {
-	// Firings gives the newest firings of a task on a target, newest first.
+	// ScheduledRuns returns the latest scheduled runs of a task on a target, newest
+	// first.
 	Firings(ctx context.Context, target, task string, limit int) ([]ledger.Fired, error)
-	// Missed records a firing that nobody ran; one that is known already
-	// stays as it is.
-	Missed(ctx context.Context, firing ledger.Firing, why string) error
+	// RecordMissed records a scheduled run as missed, unless it is already recorded.
+	Missed(ctx context.Context, scheduled ledger.Firing, reason string) error
 }
 
-// onTime is how late a run may begin and still be on time: the loop reads the
-// clock once a minute.
-const onTime = 2 * time.Minute
+// lateTolerance is how late a run may start and still count as on time. The loop reads
+// the clock once a minute.
+const lateTolerance = 2 * time.Minute
 
-// firing gives what is due as a firing of the task, at a moment.
-func (t Task) firing(due schedule.Due, now time.Time) Firing {
-	f := Firing{Task: t, Key: due.Firing.Key, At: due.Firing.At, MadeUp: due.MadeUp}
-	if late := now.Sub(due.Start); late > onTime {
+func (t Task) newScheduledRun(due schedule.Due, now time.Time) Firing {
+	f := Firing{Task: t, Key: due.Firing.Key, At: due.Firing.At, Coalesced: due.Coalesced}
+	if late := now.Sub(due.Start); late > lateTolerance {
 		f.Late = late.Round(time.Second)
 	}
 	return f
 }
 
-// busy gives what a run left to others who were not at this very firing, or
-// have not ended it.
-func busy(rec record.Record) []record.Skipped {
+// lockedTargets returns the targets that a run skipped because they were locked, as
+// opposed to those on which the same scheduled run had already completed.
+func lockedTargets(rec record.Record) []record.Skipped {
 	return slices.DeleteFunc(slices.Clone(rec.Run.Skipped), func(s record.Skipped) bool { return s.Fired })
 }

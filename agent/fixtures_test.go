@@ -25,9 +25,9 @@ import (
 
 var orders = mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 
-// nightly gives the tasks of a policy "nightly" with one task "receivers", whose
-// schedule block is written out.
-func nightly(t *testing.T, schedule string, targets ...mq.Target) []Task {
+// nightlyTasks returns the single task "nightly/receivers" with the given schedule block
+// body.
+func nightlyTasks(t *testing.T, schedule string, targets ...mq.Target) []Task {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "nightly.hcl")
 	text := `policy "nightly" {
@@ -49,47 +49,46 @@ func nightly(t *testing.T, schedule string, targets ...mq.Target) []Task {
 	if len(targets) == 0 {
 		targets = []mq.Target{orders}
 	}
-	own, err := configuration.Find("nightly")
+	found, err := configuration.Find("nightly")
 	if err != nil {
 		t.Fatal(err)
 	}
-	tasks, err := Tasks(own, targets)
+	tasks, err := Tasks(found, targets)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return tasks
 }
 
-// open opens the ledger in a folder for as long as the test lasts, or until
-// it is closed.
-func open(t *testing.T, folder string) *ledger.Ledger {
+// openLedger opens the ledger in dir. The caller must close it.
+func openLedger(t *testing.T, dir string) *ledger.Ledger {
 	t.Helper()
-	book, err := ledger.Open(context.Background(), folder, ledger.Options{})
+	db, err := ledger.Open(context.Background(), dir, ledger.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return book
+	return db
 }
 
-// station is a runner that claims as a real one does, and only takes time.
-type station struct {
-	book  *ledger.Ledger
-	name  string
-	takes time.Duration
-	stuck bool // it does not stop when it is told to
-	leave bool // it dies: claims are not given back
+// fakeRunner claims targets like a real Runner and then only waits.
+type fakeRunner struct {
+	db            *ledger.Ledger
+	name          string
+	duration      time.Duration
+	ignoresCancel bool
+	keepsLeases   bool // simulates a crash
 
 	mu   sync.Mutex
-	runs []string // "02T01:30:00 KEY late 4h0m0s made up 3"
+	runs []string // such as "02T01:30:00 KEY late 4h0m0s coalesced"
 }
 
-func (s *station) run(ctx context.Context, f Firing) (record.Record, error) {
+func (s *fakeRunner) run(ctx context.Context, f Firing) (record.Record, error) {
 	rec := record.Record{Schema: record.Schema}
 	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = s.name+f.Key, f.Key, run.LeftAlone
 	var leases []*ledger.Lease
 	for _, target := range f.Task.Targets {
-		lease, err := s.book.Claim(context.WithoutCancel(ctx), ledger.Firing{
-			Target: target.Name, Task: f.Task.Name(), Policy: f.Task.Policy.Name, Key: f.Key, By: cmp.Or(s.name, "test"), For: max(Lease, 2*s.takes),
+		lease, err := s.db.Claim(context.WithoutCancel(ctx), ledger.Firing{
+			Target: target.Name, Task: f.Task.Name(), Policy: f.Task.Policy.Name, Key: f.Key, By: cmp.Or(s.name, "test"), For: max(Lease, 2*s.duration),
 		})
 		var held *ledger.Held
 		switch {
@@ -108,10 +107,10 @@ func (s *station) run(ctx context.Context, f Firing) (record.Record, error) {
 		return rec, nil
 	}
 	rec.Run.Outcome = run.Planned
-	s.note(f)
+	s.recordStart(f)
 	err := s.work(ctx)
 	for _, lease := range leases {
-		if s.leave {
+		if s.keepsLeases {
 			break
 		}
 		if err := lease.Release(context.WithoutCancel(ctx), rec.Run.Outcome); err != nil {
@@ -121,47 +120,47 @@ func (s *station) run(ctx context.Context, f Firing) (record.Record, error) {
 	return rec, err
 }
 
-// work takes its time, or until the run is to stop.
-func (s *station) work(ctx context.Context) error {
-	if s.stuck {
-		time.Sleep(s.takes)
+// work waits for the run's duration or until it is cancelled.
+func (s *fakeRunner) work(ctx context.Context) error {
+	if s.ignoresCancel {
+		time.Sleep(s.duration)
 		return nil
 	}
 	select {
-	case <-time.After(s.takes):
+	case <-time.After(s.duration):
 		return nil
 	case <-ctx.Done():
-		time.Sleep(time.Second) // it is seen after the agent has seen it, which would else be as it happens
+		time.Sleep(time.Second) // let the agent see the cancellation first, so the log is deterministic
 		return ctx.Err()
 	}
 }
 
-func (s *station) note(f Firing) {
+func (s *fakeRunner) recordStart(f Firing) {
 	line := time.Now().UTC().Format("02T15:04:05 ") + f.Key
 	if f.Late > 0 {
 		line += " late " + f.Late.String()
 	}
-	if f.MadeUp > 0 {
-		line += " for others"
+	if f.Coalesced > 0 {
+		line += " coalesced"
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.runs = append(s.runs, line)
 }
 
-// log is a log that tests read.
-type log struct {
+// logBuffer collects log output.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (l *log) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(p)
 }
 
-func (l *log) lines(parts ...string) []string {
+func (l *logBuffer) lines(parts ...string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var found []string
@@ -173,8 +172,8 @@ func (l *log) lines(parts ...string) []string {
 	return found
 }
 
-// logger writes into the log, without the times.
-func (l *log) logger() *slog.Logger {
+// logger returns a logger that writes to l without timestamps.
+func (l *logBuffer) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
 			return slog.Attr{}
@@ -183,10 +182,10 @@ func (l *log) logger() *slog.Logger {
 	}}))
 }
 
-// serve lets an agent stay for a time.
-func serve(t *testing.T, stay time.Duration, a *Agent) error {
+// serve runs the agent for the given duration.
+func serve(t *testing.T, duration time.Duration, a *Agent) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), stay)
+	ctx, cancel := context.WithTimeout(t.Context(), duration)
 	defer cancel()
 	a.Clock = schedule.System()
 	if a.Log == nil {
@@ -195,23 +194,24 @@ func serve(t *testing.T, stay time.Duration, a *Agent) error {
 	return a.Serve(ctx)
 }
 
-// night is one stay of an agent with a ledger, in a bubble of its own time.
-func night(t *testing.T, tasks []Task, s *station, play func(*testing.T, *ledger.Ledger)) {
+// withLedger calls test in a synctest bubble with a new ledger, which the runner also
+// uses.
+func withLedger(t *testing.T, tasks []Task, s *fakeRunner, test func(*testing.T, *ledger.Ledger)) {
 	t.Helper()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		s.book = open(t, folder)
-		play(t, s.book)
-		if err := s.book.Close(); err != nil {
+		s.db = openLedger(t, dir)
+		test(t, s.db)
+		if err := s.db.Close(); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-// fired gives what the ledger says of a target's firings, oldest first.
-func fired(t *testing.T, book *ledger.Ledger, target string) []string {
+// ledgerRows returns the scheduled runs recorded for a target, oldest first.
+func ledgerRows(t *testing.T, db *ledger.Ledger, target string) []string {
 	t.Helper()
-	rows, err := book.Firings(context.Background(), target, "nightly/receivers", 0)
+	rows, err := db.Firings(context.Background(), target, "nightly/receivers", 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,59 +16,58 @@ import (
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
-// handler does what the loop finds due.
+// handler implements [schedule.Handler].
 type handler struct {
 	*Agent
-	tasks   map[string]Task
-	begun   map[string][]string            // by task: keys of firings that were begun before the agent, and not ended
-	targets map[string]*semaphore.Weighted // by target: held by the run that applies there
-	written sync.WaitGroup                 // what is still to be recorded
+	tasks       map[string]Task
+	unfinished  map[string][]string            // by task: keys of runs that were unfinished at startup
+	targetLocks map[string]*semaphore.Weighted // by target: held during an apply
+	writes      sync.WaitGroup                 // pending ledger writes
 
-	mu    sync.Mutex
-	going []string                 // runs, as task and key
-	notes map[string]chan struct{} // by task: closed when what was left has been recorded
+	mu            sync.Mutex
+	active        []string                 // runs in progress, as "task key"
+	skipsRecorded map[string]chan struct{} // by task: closed when its skipped runs are in the ledger
 }
 
 func newHandler(a *Agent) *handler {
-	h := &handler{Agent: a, tasks: make(map[string]Task), begun: make(map[string][]string), notes: make(map[string]chan struct{})}
-	h.targets = make(map[string]*semaphore.Weighted)
+	h := &handler{Agent: a, tasks: make(map[string]Task), unfinished: make(map[string][]string), skipsRecorded: make(map[string]chan struct{})}
+	h.targetLocks = make(map[string]*semaphore.Weighted)
 	for _, t := range a.Tasks {
 		h.tasks[t.Name()] = t
 		for _, target := range t.Targets {
-			h.targets[target.Name] = semaphore.NewWeighted(1)
+			h.targetLocks[target.Name] = semaphore.NewWeighted(1)
 		}
 	}
 	return h
 }
 
-// runs names the runs that go on.
-func (h *handler) runs() []string {
+func (h *handler) activeRuns() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Clone(h.going)
+	return slices.Clone(h.active)
 }
 
-// enter notes that a run goes on, until the function that it gives is called.
-func (h *handler) enter(f Firing) (leave func()) {
+// trackRun marks a run as in progress until untrack is called.
+func (h *handler) trackRun(f Firing) (untrack func()) {
 	name := f.Task.Name() + " " + f.Key
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.going = append(h.going, name)
+	h.active = append(h.active, name)
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if i := slices.Index(h.going, name); i >= 0 {
-			h.going = slices.Delete(h.going, i, i+1)
+		if i := slices.Index(h.active, name); i >= 0 {
+			h.active = slices.Delete(h.active, i, i+1)
 		}
 	}
 }
 
-// Fire does the run of a firing, and a second one where a lease stands in its
-// way that may be a dead process's.
+// Fire executes a scheduled run. It retries once if a lease that may belong to a dead
+// process blocked it.
 func (h *handler) Fire(ctx context.Context, due schedule.Due) {
-	f := h.tasks[due.Entry].firing(due, h.Clock.Now())
-	defer h.enter(f)()
-	if !h.afterNotes(ctx, due.Entry) {
+	f := h.tasks[due.Entry].newScheduledRun(due, h.Clock.Now())
+	defer h.trackRun(f)()
+	if !h.waitForSkips(ctx, due.Entry) {
 		return
 	}
 	unlock, err := h.lockTargets(ctx, f.Task)
@@ -76,18 +75,18 @@ func (h *handler) Fire(ctx context.Context, due schedule.Due) {
 		return
 	}
 	defer unlock()
-	rec := h.once(ctx, f)
-	if h.worthWaiting(ctx, f, rec) {
-		h.Log.Info("waits once for a claim to run out: who has it may be dead", append(f.Task.keys(), "key", f.Key, "dur", Lease)...)
+	rec := h.runOnce(ctx, f)
+	if h.shouldRetry(ctx, f, rec) {
+		h.Log.Info("target is locked, possibly by a dead process; retrying when the lease expires", append(f.Task.logAttrs(), "key", f.Key, "dur", Lease)...)
 		select {
 		case <-ctx.Done():
 			return
 		case <-h.Clock.After(Lease + time.Second):
 		}
-		f = f.Task.firing(due, h.Clock.Now())
-		rec = h.once(ctx, f)
+		f = f.Task.newScheduledRun(due, h.Clock.Now())
+		rec = h.runOnce(ctx, f)
 	}
-	h.unclaimed(ctx, f, rec)
+	h.recordLocked(ctx, f, rec)
 }
 
 // lockTargets waits until no other task of this agent applies on the targets of
@@ -104,15 +103,15 @@ func (h *handler) lockTargets(ctx context.Context, t Task) (unlock func(), err e
 	names = slices.Compact(names)
 	release := func(held []string) {
 		for _, name := range held {
-			h.targets[name].Release(1)
+			h.targetLocks[name].Release(1)
 		}
 	}
 	for i, name := range names {
-		if h.targets[name].TryAcquire(1) {
+		if h.targetLocks[name].TryAcquire(1) {
 			continue
 		}
-		h.Log.Info("waiting for another task on this target", append(t.keys(), "busy_target", name)...)
-		if err := h.targets[name].Acquire(ctx, 1); err != nil {
+		h.Log.Info("waiting for another task on this target", append(t.logAttrs(), "busy_target", name)...)
+		if err := h.targetLocks[name].Acquire(ctx, 1); err != nil {
 			release(names[:i])
 			return nil, err
 		}
@@ -120,42 +119,41 @@ func (h *handler) lockTargets(ctx context.Context, t Task) (unlock func(), err e
 	return func() { release(names) }, nil
 }
 
-// once does a run within its time and says in the log how it ended.
-func (h *handler) once(ctx context.Context, f Firing) record.Record {
+// runOnce executes a run under the schedule's timeout and logs the result.
+func (h *handler) runOnce(ctx context.Context, f Firing) record.Record {
 	limit := f.Task.Schedule.Timeout
-	timed, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the schedule gives a run %s, and they are over", limit))
+	runCtx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the run exceeded the schedule's timeout of %s", limit))
 	defer cancel()
-	begun := h.Clock.Now()
-	rec, err := h.Run(timed, f)
-	took := h.Clock.Now().Sub(begun)
-	if timed.Err() != nil && errors.Is(err, timed.Err()) {
-		err = fmt.Errorf("%w: %w", err, context.Cause(timed))
+	start := h.Clock.Now()
+	rec, err := h.Run(runCtx, f)
+	elapsed := h.Clock.Now().Sub(start)
+	if runCtx.Err() != nil && errors.Is(err, runCtx.Err()) {
+		err = fmt.Errorf("%w: %w", err, context.Cause(runCtx))
 	}
-	h.outcome(ctx, f, ending{rec, err, took, ctx.Err() != nil})
+	h.logResult(ctx, f, runResult{rec, err, elapsed, ctx.Err() != nil})
 	return rec
 }
 
-// worthWaiting tells whether a firing is to be tried again when the claims of
-// others would have run out. A process that died leaves its own standing; a
-// nightly run would be lost to it.
+// shouldRetry reports whether to repeat a run after the leases that blocked it have had
+// time to expire. Otherwise the lease of a dead process would cost a whole run.
 //
-// Not worth it: a firing on time that the ledger has come to know since the
-// agent started. Another agent is at it, or has seen it to be left out.
-func (h *handler) worthWaiting(ctx context.Context, f Firing, rec record.Record) bool {
-	late := f.Late > 0 || slices.Contains(h.begun[f.Task.Name()], f.Key)
-	return ctx.Err() == nil && slices.ContainsFunc(busy(rec), func(s record.Skipped) bool {
-		return late || !h.known(ctx, f, s.Target)
+// An on-time run that has appeared in the ledger since startup is not retried: another
+// agent is executing it or has recorded it as missed.
+func (h *handler) shouldRetry(ctx context.Context, f Firing, rec record.Record) bool {
+	late := f.Late > 0 || slices.Contains(h.unfinished[f.Task.Name()], f.Key)
+	return ctx.Err() == nil && slices.ContainsFunc(lockedTargets(rec), func(s record.Skipped) bool {
+		return late || !h.isRecorded(ctx, f, s.Target)
 	})
 }
 
-// known tells whether the ledger knows the firing on a target.
-func (h *handler) known(ctx context.Context, f Firing, target string) bool {
-	fired, err := h.Ledger.Firings(ctx, target, f.Task.Name(), near)
-	return err == nil && slices.ContainsFunc(fired, func(row ledger.Fired) bool { return row.Key == f.Key })
+// isRecorded reports whether the ledger has the run for a target.
+func (h *handler) isRecorded(ctx context.Context, f Firing, target string) bool {
+	rows, err := h.Ledger.Firings(ctx, target, f.Task.Name(), keySearchLimit)
+	return err == nil && slices.ContainsFunc(rows, func(row ledger.Fired) bool { return row.Key == f.Key })
 }
 
-// Broke says in the log that a run panicked.
-func (h *handler) Broke(due schedule.Due, err error) {
+// OnPanic logs a run that panicked.
+func (h *handler) OnPanic(due schedule.Due, err error) {
 	t := h.tasks[due.Entry]
-	h.Log.Error("run broke off: this is a mistake in mqhk", append(t.keys(), "key", due.Firing.Key, "err", err)...)
+	h.Log.Error("run panicked; this is a bug in mqhk", append(t.logAttrs(), "key", due.Firing.Key, "err", err)...)
 }

@@ -10,64 +10,62 @@ import (
 )
 
 const (
-	// looked is how many rows of the ledger are read to find the newest
-	// firing. Those from a time when the clock was ahead are passed over.
-	looked = 100
-	// near is how many firings before a claim are looked at to find the one
-	// with its key. A claim comes before the next firing as a rule.
-	near = 64
+	// historyRows is the number of ledger rows searched for the latest run. Rows written
+	// while the clock was ahead are ignored.
+	historyRows = 100
+	// keySearchLimit is the number of recent occurrences or ledger rows searched for a
+	// key. A run is normally claimed before the next one is due.
+	keySearchLimit = 64
 )
 
-// past is what the ledger knows of a task when the agent starts.
-type past struct {
-	// last is the moment of the newest firing that was dealt with on all
-	// targets of which the ledger knows one. Zero: it knows none, and nothing
-	// was missed.
+// taskHistory is the state of a task in the ledger at startup.
+type taskHistory struct {
+	// last is the scheduled time of the latest run that was handled on every target that
+	// has a history. It is zero if none has, in which case nothing was missed.
 	last time.Time
-	// begun are the keys of firings that have not ended. Another agent is at
-	// them, or their process died.
-	begun []string
+	// unfinished holds the keys of runs that were started but did not end. Another agent
+	// is executing them, or their process died.
+	unfinished []string
 }
 
-// past asks the ledger.
-func (t Task) past(ctx context.Context, book Ledger, now time.Time) (past, error) {
-	var p past
+func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHistory, error) {
+	var history taskHistory
 	for _, target := range t.Targets {
-		fired, err := book.Firings(ctx, target.Name, t.Name(), looked)
+		rows, err := db.Firings(ctx, target.Name, t.Name(), historyRows)
 		if err != nil {
-			return p, fmt.Errorf("looking for what %s has missed on %s: %w", t.Name(), target, err)
+			return history, fmt.Errorf("reading the run history of %s on %s: %w", t.Name(), target, err)
 		}
-		for _, f := range fired {
-			if f.At.After(now.Add(onTime)) {
+		for _, f := range rows {
+			if f.At.After(now.Add(lateTolerance)) {
 				continue
 			}
-			if dealt := dealtWith(t.when, f); p.last.IsZero() || dealt.Before(p.last) {
-				p.last = dealt
+			if handled := handledUntil(t.parsed, f); history.last.IsZero() || handled.Before(history.last) {
+				history.last = handled
 			}
 			if f.State == ledger.FiringRunning {
-				p.begun = append(p.begun, f.Key)
+				history.unfinished = append(history.unfinished, f.Key)
 			}
 			break
 		}
 	}
-	return p, nil
+	return history, nil
 }
 
-// dealtWith gives the moment up to which nothing is due any more after a
-// firing: its own, or just before it when it was begun and never ended. Its
-// process may have died (case 73), and the firing can be claimed again.
+// handledUntil returns the time up to which a ledger row covers the schedule: the run's
+// scheduled time or, if it never ended, just before that. Its process may have died, and
+// the run can then be claimed again.
 //
-// The ledger has the key of a firing and the time of its claim. A key that the
-// schedule does not have any more, as it was changed, counts by its claim.
-func dealtWith(when schedule.Schedule, fired ledger.Fired) time.Time {
-	at := fired.At
-	candidates, _ := when.Missed(time.Time{}, fired.At.Add(onTime), near)
+// The ledger stores the key and the time of the claim. If the schedule has changed and no
+// longer has the key, the time of the claim is used.
+func handledUntil(sched schedule.Schedule, row ledger.Fired) time.Time {
+	at := row.At
+	candidates, _ := sched.Missed(time.Time{}, row.At.Add(lateTolerance), keySearchLimit)
 	for _, c := range candidates {
-		if c.Key == fired.Key {
+		if c.Key == row.Key {
 			at = c.At
 		}
 	}
-	if fired.State == ledger.FiringRunning {
+	if row.State == ledger.FiringRunning {
 		at = at.Add(-time.Nanosecond)
 	}
 	return at

@@ -9,63 +9,61 @@ import (
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
-// recorded is how many firings that were left out are written down one by one,
-// the newest ones: each is a durable change of the ledger for each target.
-const recorded = 100
+// maxRecordedSkips limits how many skipped runs are recorded, newest first. Each costs a
+// durable ledger write per target.
+const maxRecordedSkips = 100
 
-// Left records firings that did not become runs, in the order in which they
-// were left and in a goroutine of its own: the loop has no time to wait for a
-// disk. A run of the task waits for it ([handler.afterNotes]), so the ledger's
-// newest row of a task is always that of its newest firing.
-func (h *handler) Left(left schedule.Left) {
-	t := h.tasks[left.Entry]
-	first, last := left.Firings[0], left.Firings[len(left.Firings)-1]
-	h.Log.Warn("no run", append(t.keys(), "why", string(left.Why), "firings", len(left.Firings), "and_before", left.More, "first", first.Key, "last", last.Key)...)
+// OnSkip records skipped runs in the ledger, in order and in the background, since the
+// loop must not block. The task's next run waits for the writes (see
+// [handler.waitForSkips]), so its newest ledger row is always its newest run.
+func (h *handler) OnSkip(skipped schedule.Skipped) {
+	t := h.tasks[skipped.Entry]
+	first, last := skipped.Occurrences[0], skipped.Occurrences[len(skipped.Occurrences)-1]
+	h.Log.Warn("scheduled runs skipped", append(t.logAttrs(), "why", string(skipped.Reason), "firings", len(skipped.Occurrences), "and_before", skipped.Truncated, "first", first.Key, "last", last.Key)...)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	before, done := h.notes[left.Entry], make(chan struct{})
-	h.notes[left.Entry] = done
-	h.written.Go(func() {
+	previous, done := h.skipsRecorded[skipped.Entry], make(chan struct{})
+	h.skipsRecorded[skipped.Entry] = done
+	h.writes.Go(func() {
 		defer close(done)
-		if before != nil {
-			<-before
+		if previous != nil {
+			<-previous
 		}
-		h.note(t, left)
+		h.recordSkipped(t, skipped)
 	})
 }
 
-// note writes down what was left.
-func (h *handler) note(t Task, left schedule.Left) {
-	firings, more := left.Firings, ""
-	if over := len(left.Firings) - recorded; over > 0 || left.More {
-		firings = firings[max(over, 0):]
-		more = "; so were others before it"
+func (h *handler) recordSkipped(t Task, skipped schedule.Skipped) {
+	occurrences, suffix := skipped.Occurrences, ""
+	if excess := len(skipped.Occurrences) - maxRecordedSkips; excess > 0 || skipped.Truncated {
+		occurrences = occurrences[max(excess, 0):]
+		suffix = "; earlier runs were skipped too"
 	}
-	for i, f := range firings {
-		why := string(left.Why)
+	for i, f := range occurrences {
+		reason := string(skipped.Reason)
 		if i == 0 {
-			why += more
+			reason += suffix
 		}
 		for _, target := range t.Targets {
-			h.miss(context.Background(), t, target.Name, f.Key, why)
+			h.recordMissed(context.Background(), t, target.Name, f.Key, reason)
 		}
 	}
 }
 
-// miss records one firing that nobody ran on one target. The ledger's own
-// patience bounds it, no context: it is also done while the agent stops.
-func (h *handler) miss(ctx context.Context, t Task, target, key, why string) {
-	err := h.Ledger.Missed(context.WithoutCancel(ctx), ledger.Firing{Target: target, Task: t.Name(), Policy: t.Policy.Name, Key: key}, why)
+// recordMissed records one missed run on one target. It ignores cancellation so that it
+// also works during shutdown; the ledger's busy timeout bounds the wait.
+func (h *handler) recordMissed(ctx context.Context, t Task, target, key, reason string) {
+	err := h.Ledger.Missed(context.WithoutCancel(ctx), ledger.Firing{Target: target, Task: t.Name(), Policy: t.Policy.Name, Key: key}, reason)
 	if err != nil {
-		h.Log.Error("recording a missed firing", append(t.keys(), "key", key, "err", err)...)
+		h.Log.Error("cannot record missed run", append(t.logAttrs(), "key", key, "err", err)...)
 	}
 }
 
-// afterNotes waits until what was left of a task so far is recorded; false
-// when ctx ended before.
-func (h *handler) afterNotes(ctx context.Context, entry string) bool {
+// waitForSkips waits until the task's skipped runs are recorded. It returns false if ctx
+// is cancelled first.
+func (h *handler) waitForSkips(ctx context.Context, entry string) bool {
 	h.mu.Lock()
-	done := h.notes[entry]
+	done := h.skipsRecorded[entry]
 	h.mu.Unlock()
 	if done == nil {
 		return true
@@ -78,12 +76,12 @@ func (h *handler) afterNotes(ctx context.Context, entry string) bool {
 	}
 }
 
-// unclaimed records a firing as missed on those targets that others kept busy.
-// Where they ran this very firing the ledger knows it and nothing changes. A
-// run that failed before it claimed anything is not missed: an agent that
-// starts within catch_up_within tries it again.
-func (h *handler) unclaimed(ctx context.Context, f Firing, record record.Record) {
-	for _, s := range busy(record) {
-		h.miss(ctx, f.Task, s.Target, f.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Why))
+// recordLocked records the run as missed on the targets that stayed locked. Where the
+// lock holder executed this same run, the ledger already has it and is unchanged. A run
+// that failed before claiming anything is not recorded as missed, so an agent that starts
+// within catch_up_within retries it.
+func (h *handler) recordLocked(ctx context.Context, f Firing, rec record.Record) {
+	for _, s := range lockedTargets(rec) {
+		h.recordMissed(ctx, f.Task, s.Target, f.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Why))
 	}
 }

@@ -13,44 +13,43 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// ending is how a run ended.
-type ending struct {
+type runResult struct {
 	record  record.Record
 	err     error
-	took    time.Duration
-	stopped bool // the agent was told to stop meanwhile
+	elapsed time.Duration
+	stopped bool // the agent was stopped during the run
 }
 
-// word gives the level and the message of the log record of an ending.
-func (e ending) word() (slog.Level, string) {
+// logMessage returns the log level and message for the result.
+func (e runResult) logMessage() (slog.Level, string) {
 	switch outcome := e.record.Run.Outcome; {
 	case e.stopped && e.err != nil:
 		return slog.LevelWarn, "run stopped"
 	case e.err != nil || outcome == run.Failed:
 		return slog.LevelError, "run failed"
 	case outcome == run.LeftAlone:
-		return slog.LevelInfo, "run left to others"
+		return slog.LevelInfo, "run skipped: locked by another agent"
 	case outcome == run.InPart:
-		return slog.LevelWarn, "run ended in part"
+		return slog.LevelWarn, "run partially completed"
 	default:
-		return slog.LevelInfo, "run ended"
+		return slog.LevelInfo, "run completed"
 	}
 }
 
-// outcome gives the run's own word for its end. A run that could not be recorded
-// has its word for what it did; it has failed all the same.
-func (e ending) outcome() string {
-	if word := e.record.Run.Outcome; e.err == nil || word != run.Applied && word != run.Planned {
-		return word
+// outcome returns the run's outcome. A run that succeeded but returned an error, for
+// example because it could not be recorded, counts as failed.
+func (e runResult) outcome() string {
+	if outcome := e.record.Run.Outcome; e.err == nil || outcome != run.Applied && outcome != run.Planned {
+		return outcome
 	}
 	return run.Failed
 }
 
-// warnings gives the codes of a record's warnings, each once: they say why a
-// run did only a part.
-func warnings(record record.Record) string {
+// warningCodes returns the distinct codes of a record's warnings, which explain a partial
+// run.
+func warningCodes(rec record.Record) string {
 	var codes []string
-	for _, t := range record.Targets {
+	for _, t := range rec.Targets {
 		for _, f := range t.Findings {
 			if f.Severity == finding.Warning && !slices.Contains(codes, string(f.Code)) {
 				codes = append(codes, string(f.Code))
@@ -60,44 +59,42 @@ func warnings(record record.Record) string {
 	return strings.Join(codes, ",")
 }
 
-// outcome says in one log record how a run ended, and in one for each what
-// critical it found.
-func (h *handler) outcome(ctx context.Context, f Firing, e ending) {
-	level, what := e.word()
-	attrs := append(f.Task.keys(), "run", e.record.Run.ID, "key", f.Key, "mode", f.Task.mode(),
-		"dur", e.took.Round(time.Millisecond), "outcome", e.outcome())
-	if f.Task.Mode() == connect.Apply && len(e.record.Targets) > 0 {
-		did := DeedsOf(e.record)
-		attrs = append(attrs, "deleted", did.Deleted, "saved", did.Saved, "freed", did.Freed)
+// logResult logs the result of a run, followed by the details for each target.
+func (h *handler) logResult(ctx context.Context, f Firing, result runResult) {
+	level, message := result.logMessage()
+	attrs := append(f.Task.logAttrs(), "run", result.record.Run.ID, "key", f.Key, "mode", f.Task.modeName(),
+		"dur", result.elapsed.Round(time.Millisecond), "outcome", result.outcome())
+	if f.Task.Mode() == connect.Apply && len(result.record.Targets) > 0 {
+		summary := DeedsOf(result.record)
+		attrs = append(attrs, "deleted", summary.Deleted, "saved", summary.Saved, "freed", summary.Freed)
 	}
-	if codes := warnings(e.record); e.record.Run.Outcome == run.InPart && codes != "" {
+	if codes := warningCodes(result.record); result.record.Run.Outcome == run.InPart && codes != "" {
 		attrs = append(attrs, "warnings", codes)
 	}
 	if f.Late > 0 {
 		attrs = append(attrs, "late", f.Late)
 	}
-	if f.MadeUp > 0 {
-		attrs = append(attrs, "made_up", f.MadeUp)
+	if f.Coalesced > 0 {
+		attrs = append(attrs, "made_up", f.Coalesced)
 	}
-	if e.err != nil {
-		attrs = append(attrs, "err", e.err)
+	if result.err != nil {
+		attrs = append(attrs, "err", result.err)
 	}
-	h.Log.Log(ctx, level, what, attrs...) //nolint:sloglint // it is one of three words
-	h.particulars(f, e.record)
+	h.Log.Log(ctx, level, message, attrs...) //nolint:sloglint // the message is one of a few constants
+	h.logTargets(f, result.record)
 }
 
-// particulars reports what went wrong on single targets, and what critical was
-// found there.
-func (h *handler) particulars(f Firing, record record.Record) {
+// logTargets logs skipped and failed targets and critical findings.
+func (h *handler) logTargets(f Firing, rec record.Record) {
 	task := f.Task.Policy.Tasks[0]
-	of := func(target string) *slog.Logger {
-		return h.Log.With("policy", f.Task.Policy.Name, "target", target, "task", task.Name, "plugin", task.Plugin, "run", record.Run.ID)
+	loggerFor := func(target string) *slog.Logger {
+		return h.Log.With("policy", f.Task.Policy.Name, "target", target, "task", task.Name, "plugin", task.Plugin, "run", rec.Run.ID)
 	}
-	for _, s := range record.Run.Skipped {
-		of(s.Target).Info("target left to others", "why", s.Why)
+	for _, s := range rec.Run.Skipped {
+		loggerFor(s.Target).Info("target skipped: locked by another agent", "why", s.Why)
 	}
-	for _, t := range record.Targets {
-		log := of(t.Name)
+	for _, t := range rec.Targets {
+		log := loggerFor(t.Name)
 		if t.Error != "" {
 			log.Error("target failed", "err", t.Error)
 		}

@@ -20,12 +20,12 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "update the golden files")
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// golden compares a text with a file of testdata.
-func golden(t *testing.T, name, got string) {
+// checkGolden compares got with a file in testdata.
+func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	file := filepath.Join("testdata", name)
 	if *update {
@@ -38,13 +38,12 @@ func golden(t *testing.T, name, got string) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("%s, run with -update when this is meant (-want +got):\n%s", file, diff)
+		t.Errorf("%s differs; run with -update to accept (-want +got):\n%s", file, diff)
 	}
 }
 
-// What an agent says at its start, of its runs, and at its end.
 func TestLog(t *testing.T) {
-	tasks, err := Tasks(loaded(t, strings.Replace(site, `"0 2 * * *"`, `"37 2 * * *"`, 1)+`
+	tasks, err := Tasks(loadPolicies(t, strings.Replace(sitePolicies, `"0 2 * * *"`, `"37 2 * * *"`, 1)+`
 policy "late" {
   task "archive" "logs" {
     targets  = ["zos/*"]
@@ -59,25 +58,25 @@ policy "late" {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var l log
+	var l logBuffer
 	synctest.Test(t, func(t *testing.T) {
-		runs := endings()
-		a := &Agent{Tasks: tasks, Ledger: shelf{"ORDERS": {}, "STOCK": {}}, Log: l.logger(), Run: func(_ context.Context, f Firing) (record.Record, error) {
-			end := runs[f.Key]
+		runs := cannedResults()
+		a := &Agent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: l.logger(), Run: func(_ context.Context, f Firing) (record.Record, error) {
+			result := runs[f.Key]
 			time.Sleep(1500 * time.Millisecond)
-			end.record.Run.ID = "run-of-" + f.Key
-			return end.record, end.err
+			result.record.Run.ID = "run-of-" + f.Key
+			return result.record, result.err
 		}}
 		if err := serve(t, 110*time.Minute, a); err != nil {
 			t.Error(err)
 		}
 	})
-	folder := filepath.Dir(tasks[0].Schedule.At.File) + string(filepath.Separator)
-	golden(t, "log.txt", strings.ReplaceAll(l.text.String(), folder, ""))
+	dir := filepath.Dir(tasks[0].Schedule.At.File) + string(filepath.Separator)
+	checkGolden(t, "log.txt", strings.ReplaceAll(l.text.String(), dir, ""))
 }
 
-// endings are runs that end in all ways, by key.
-func endings() map[string]ending {
+// cannedResults returns one result of each kind, by run key.
+func cannedResults() map[string]runResult {
 	rec := func(outcome string, targets ...record.Target) record.Record {
 		return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}
 	}
@@ -85,7 +84,7 @@ func endings() map[string]ending {
 		{Severity: finding.Warning, Code: "not-saved", Text: "two receivers are not saved"},
 		{Severity: finding.Critical, Code: "receiver-lost", Text: "AMQA000007 is needed, and nowhere"},
 	}}
-	half := record.Target{Name: "ORDERS", Findings: []finding.Finding{{Severity: finding.Warning, Code: finding.FirstRun}},
+	partial := record.Target{Name: "ORDERS", Findings: []finding.Finding{{Severity: finding.Warning, Code: finding.FirstRun}},
 		Actions: []record.Action{
 			{Kind: "archive", Outcome: "done"}, {Kind: "delete", Outcome: "done"},
 			{Kind: "delete", Outcome: "done"}, {Kind: "delete", Outcome: "failed"},
@@ -94,18 +93,18 @@ func endings() map[string]ending {
 	}
 	held := rec(run.LeftAlone)
 	held.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "held by other@host", Fired: false}}
-	fired := rec(run.LeftAlone)
-	fired.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "this firing was run already", Fired: true}}
-	return map[string]ending{
+	alreadyRun := rec(run.LeftAlone)
+	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Why: "this firing was run already", Fired: true}}
+	return map[string]runResult{
 		"2000-01-01T00:15:00Z": {record: rec(run.Planned)},
 		"2000-01-01T00:30:00Z": {record: rec(run.InPart, lost)},
 		"2000-01-01T00:45:00Z": {record: rec(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
 		"2000-01-01T01:00:00Z": {err: errors.New("starting plugin journal: no such file")},
 		"2000-01-01T01:15:00Z": {record: held},
-		"2000-01-01T01:30:00Z": {record: fired},
-		// It did all, and the ledger could not write that down: it is not done.
+		"2000-01-01T01:30:00Z": {record: alreadyRun},
+		// The run succeeded but could not be recorded, so it counts as failed.
 		"2000-01-01T01:45:00Z": {record: rec(run.Applied, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
-		// Applied: what was done stands beside it, and why it was only a part.
-		"2000-01-01T02:37": {record: rec(run.InPart, half)},
+		// A partial apply logs its counts and warnings.
+		"2000-01-01T02:37": {record: rec(run.InPart, partial)},
 	}
 }

@@ -11,41 +11,40 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The errors of a set of policies that gives an agent nothing to do.
+// Errors returned by [Tasks] if the agent would have nothing to run.
 var (
-	ErrNoSchedule = errors.New("no task has a schedule: write schedule { } into a policy or a task (docs/policies.md)")
-	ErrNoTarget   = errors.New("no task that has a schedule matches a target")
+	ErrNoSchedule = errors.New("no task has a schedule: add a schedule block to a policy or task (see docs/policies.md)")
+	ErrNoTarget   = errors.New("no scheduled task matches a target")
 )
 
-// Task is one task of a policy and the schedule that it runs on.
+// Task is a task of a policy with its schedule.
 type Task struct {
-	Policy   policies.Policy   // with this task alone
-	Schedule policies.Schedule // the task's own, else the policy's
-	Targets  []mq.Target       // those that it matches; none: it never runs
+	Policy   policies.Policy   // contains only this task
+	Schedule policies.Schedule // the task's schedule, or else the policy's
+	Targets  []mq.Target       // matching targets; if there are none, the task never runs
 
-	when schedule.Schedule
+	parsed schedule.Schedule
 }
 
-// Tasks gives the tasks that have a schedule, in the order of the policies,
-// with those of the targets that each matches.
+// Tasks returns the scheduled tasks in policy order, each with its matching targets.
 //
-// It is ErrNoSchedule when there is none, ErrNoTarget when none matches a
-// target, and an error when two have one name: a firing is known by it.
+// It returns ErrNoSchedule if there are none and ErrNoTarget if none matches a target.
+// Two tasks with the same name are an error, because runs are claimed by name.
 func Tasks(all []policies.Policy, targets []mq.Target) ([]Task, error) {
 	var tasks []Task
 	names := make(map[string]policies.Place)
 	matched := false
 	for _, p := range all {
 		for _, t := range p.Tasks {
-			task, ok, err := scheduled(p, t, targets)
+			task, ok, err := newTask(p, t, targets)
 			switch {
 			case err != nil:
 				return nil, err
 			case !ok:
 				continue
 			}
-			if first, twice := names[task.Name()]; twice {
-				return nil, fmt.Errorf("%s: there are two tasks %s, the other at %s: their firings could not be told apart", t.At, task.Name(), first)
+			if first, isDuplicate := names[task.Name()]; isDuplicate {
+				return nil, fmt.Errorf("%s: duplicate task %s, also defined at %s: scheduled tasks need unique names", t.At, task.Name(), first)
 			}
 			names[task.Name()] = t.At
 			matched = matched || len(task.Targets) > 0
@@ -61,18 +60,18 @@ func Tasks(all []policies.Policy, targets []mq.Target) ([]Task, error) {
 	return tasks, nil
 }
 
-// scheduled gives a task of a policy; false where it runs by hand only.
-func scheduled(p policies.Policy, t policies.Task, targets []mq.Target) (Task, bool, error) {
-	written := p.ScheduleOf(t)
-	if written == nil {
+// newTask returns the Task for t, or false if t has no schedule.
+func newTask(p policies.Policy, t policies.Task, targets []mq.Target) (Task, bool, error) {
+	config := p.ScheduleOf(t)
+	if config == nil {
 		return Task{}, false, nil
 	}
-	when, err := schedule.Parse(written.Cron, written.Timezone)
-	if err != nil { // the reader of the configuration has asked the same
-		return Task{}, false, fmt.Errorf("%s: schedule of %s: %w", written.At, schedule.Name(p.Name, t.Name), err)
+	sched, err := schedule.Parse(config.Cron, config.Timezone)
+	if err != nil { // normally caught when the configuration is loaded
+		return Task{}, false, fmt.Errorf("%s: schedule of %s: %w", config.At, schedule.Name(p.Name, t.Name), err)
 	}
 	p.Tasks = []policies.Task{t}
-	task := Task{Policy: p, Schedule: *written, when: when}
+	task := Task{Policy: p, Schedule: *config, parsed: sched}
 	for _, target := range targets {
 		if target.Matches(t.Targets) {
 			task.Targets = append(task.Targets, target)
@@ -81,10 +80,10 @@ func scheduled(p policies.Policy, t policies.Task, targets []mq.Target) (Task, b
 	return task, true, nil
 }
 
-// Name is policy/task: the name of its firings in the loop and in the ledger.
+// Name returns "policy/task", which identifies the task in the loop and in the ledger.
 func (t Task) Name() string { return schedule.Name(t.Policy.Name, t.Policy.Tasks[0].Name) }
 
-// Mode is connect.Apply only where the schedule says "apply".
+// Mode returns connect.Apply only if the schedule's mode is "apply".
 func (t Task) Mode() connect.Mode {
 	if t.Schedule.Mode == policies.Apply {
 		return connect.Apply
@@ -92,16 +91,14 @@ func (t Task) Mode() connect.Mode {
 	return connect.Plan
 }
 
-// mode is the word for it in the log.
-func (t Task) mode() string {
+func (t Task) modeName() string {
 	if t.Mode() == connect.Apply {
 		return string(policies.Apply)
 	}
 	return string(policies.Plan)
 }
 
-// targets names the targets for the log.
-func (t Task) targets() string {
+func (t Task) targetNames() string {
 	names := make([]string, len(t.Targets))
 	for i, target := range t.Targets {
 		names[i] = target.Name
@@ -109,7 +106,6 @@ func (t Task) targets() string {
 	return strings.Join(names, ",")
 }
 
-// overlap gives what the loop does with a firing during a run.
 func (t Task) overlap() schedule.Overlap {
 	if t.Schedule.Overlap == policies.QueueRun {
 		return schedule.Queue

@@ -12,8 +12,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// loaded gives the policies of a file.
-func loaded(t *testing.T, text string) []policies.Policy {
+func loadPolicies(t *testing.T, text string) []policies.Policy {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "site.hcl")
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -23,14 +22,14 @@ func loaded(t *testing.T, text string) []policies.Policy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	own, err := configuration.Find(file)
+	found, err := configuration.Find(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return own
+	return found
 }
 
-const site = `policy "site" {
+const sitePolicies = `policy "site" {
   schedule {
     cron     = "0 2 * * *"
     timezone = "Europe/Berlin"
@@ -57,10 +56,10 @@ policy "hand" {
 }
 `
 
-// Each task has its own schedule, else the policy's, and nothing of both: the
-// one that watches does not apply.
+// A task's own schedule replaces the policy's entirely, so "watch" does not inherit the
+// apply mode.
 func TestTasks(t *testing.T) {
-	tasks, err := Tasks(loaded(t, site), []mq.Target{orders, {Name: "STOCK", Platform: mq.IBMi}})
+	tasks, err := Tasks(loadPolicies(t, sitePolicies), []mq.Target{orders, {Name: "STOCK", Platform: mq.IBMi}})
 	if err != nil || len(tasks) != 2 {
 		t.Fatalf("%d tasks, %v", len(tasks), err)
 	}
@@ -72,25 +71,25 @@ func TestTasks(t *testing.T) {
 		{"site/watch", "ORDERS", "*/15 * * * * UTC", connect.Plan},
 	} {
 		got := tasks[i]
-		if got.Name() != want.name || got.targets() != want.targets || got.when.String() != want.schedule || got.Mode() != want.mode || len(got.Policy.Tasks) != 1 {
-			t.Errorf("%s on %s at %s in mode %d, %d tasks", got.Name(), got.targets(), got.when, got.Mode(), len(got.Policy.Tasks))
+		if got.Name() != want.name || got.targetNames() != want.targets || got.parsed.String() != want.schedule || got.Mode() != want.mode || len(got.Policy.Tasks) != 1 {
+			t.Errorf("%s on %s at %s in mode %d, %d tasks", got.Name(), got.targetNames(), got.parsed, got.Mode(), len(got.Policy.Tasks))
 		}
 	}
 }
 
-func TestTasksRefused(t *testing.T) {
-	own := loaded(t, site)
+func TestTasksErrors(t *testing.T) {
+	found := loadPolicies(t, sitePolicies)
 	for name, c := range map[string]struct {
 		policies []policies.Policy
 		targets  []mq.Target
 		want     error
 		text     string
 	}{
-		"by hand only": {own[:1], []mq.Target{orders}, ErrNoSchedule, "docs/policies.md"},
-		"no policy":    {nil, []mq.Target{orders}, ErrNoSchedule, ""},
-		"no target":    {own, nil, ErrNoTarget, ""},
-		"no match":     {own, []mq.Target{{Name: "QM1", Platform: mq.Multiplatforms}}, ErrNoTarget, ""},
-		"twice":        {append(own[1:], own[1:]...), []mq.Target{orders}, nil, "there are two tasks site/all, the other at "},
+		"unscheduled": {found[:1], []mq.Target{orders}, ErrNoSchedule, "docs/policies.md"},
+		"no policy":   {nil, []mq.Target{orders}, ErrNoSchedule, ""},
+		"no target":   {found, nil, ErrNoTarget, ""},
+		"no match":    {found, []mq.Target{{Name: "QM1", Platform: mq.Multiplatforms}}, ErrNoTarget, ""},
+		"twice":       {append(found[1:], found[1:]...), []mq.Target{orders}, nil, "duplicate task site/all, also defined at "},
 	} {
 		_, err := Tasks(c.policies, c.targets)
 		if err == nil || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.text) {
@@ -99,10 +98,10 @@ func TestTasksRefused(t *testing.T) {
 	}
 }
 
-// An expression that no reader of the configuration has checked is refused
-// with its place.
-func TestTasksUnchecked(t *testing.T) {
-	_, err := Tasks(loaded(t, strings.Replace(site, "*/15", "*/90", 1)), []mq.Target{orders})
+// An invalid expression that was not validated at load time is reported with its
+// location.
+func TestTasksInvalidCron(t *testing.T) {
+	_, err := Tasks(loadPolicies(t, strings.Replace(sitePolicies, "*/15", "*/90", 1)), []mq.Target{orders})
 	if err == nil || !strings.Contains(err.Error(), "site.hcl:") || !strings.Contains(err.Error(), "*/90") {
 		t.Error(err)
 	}

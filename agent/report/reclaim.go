@@ -12,17 +12,17 @@ import (
 // addReclaim shows the options for freeing the requested space, ordered by their impact
 // on recovery.
 func addReclaim(d *document, target record.Target) {
-	need := target.Need
-	if need == nil {
+	reclaim := target.Need
+	if reclaim == nil {
 		return
 	}
-	d.addHeading(2, fmt.Sprintf("Options to free %s, lowest recovery impact first", humanize.Bytes(need.Bytes)))
-	d.addParagraph(reclaimSummary(*need, target))
-	d.addTable(reclaimStepsTable(*need, target))
-	d.addList(reclaimStepDetails(*need))
-	d.addTable(retainedTable(*need, target))
+	d.addHeading(2, fmt.Sprintf("Options to free %s, lowest recovery impact first", humanize.Bytes(reclaim.Bytes)))
+	d.addParagraph(reclaimSummary(*reclaim, target))
+	d.addTable(reclaimStepsTable(*reclaim, target))
+	d.addList(reclaimStepDetails(*reclaim))
+	d.addTable(retainedTable(*reclaim, target))
 	var hints [][]cell
-	for _, hint := range need.Hints {
+	for _, hint := range reclaim.Hints {
 		hints = append(hints, []cell{plain("Pinned: " + hint)})
 	}
 	d.addList(hints)
@@ -31,11 +31,11 @@ func addReclaim(d *document, target record.Target) {
 }
 
 // reclaimSummary states which step, if any, frees enough space.
-func reclaimSummary(need record.Need, target record.Target) cell {
-	if need.Blocked != "" {
-		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(need.Blocked, "deletion blocked: "))
+func reclaimSummary(reclaim record.Need, target record.Target) cell {
+	if reclaim.Blocked != "" {
+		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(reclaim.Blocked, "deletion blocked: "))
 	}
-	for _, step := range need.Steps {
+	for _, step := range reclaim.Steps {
 		if step.Enough == 0 {
 			continue
 		}
@@ -46,15 +46,15 @@ func reclaimSummary(need record.Need, target record.Target) cell {
 		return styled(toneIf(step.Cost == "nothing", toneGood, toneWarning), text+".")
 	}
 	total := int64(0)
-	for _, step := range need.Steps {
+	for _, step := range reclaim.Steps {
 		total = step.TotalBytes
 	}
 	return styled(toneError, fmt.Sprintf("NOT ENOUGH: all steps together free %s.", exactSize(total)))
 }
 
-func reclaimStepsTable(need record.Need, target record.Target) table {
-	t := table{header: []string{"impact", humanize.Plural(segmentNoun(target.Platform)), "number", "saved first", "frees", "in all", "afterwards"}, rightAligned: []int{2, 3, 4, 5}}
-	for _, step := range need.Steps {
+func reclaimStepsTable(reclaim record.Need, target record.Target) table {
+	t := table{header: []string{"impact", humanize.Plural(segmentNoun(target.Platform)), "count", "to archive", "frees", "total", "outlook"}, rightAligned: []int{2, 3, 4, 5}}
+	for _, step := range reclaim.Steps {
 		restart, media := readinessCell(step.Outlook.Restart.Ready), readinessCell(step.Outlook.Rebuild.Ready)
 		outlook := styled(restart.tone, fmt.Sprintf("restart: %s; media recovery: %s", restart.text, media.text))
 		if outlook.tone == toneGood {
@@ -69,24 +69,24 @@ func reclaimStepsTable(need record.Need, target record.Target) table {
 }
 
 // reclaimStepDetails lists the impact, unmet prerequisites and instructions of each step.
-func reclaimStepDetails(need record.Need) [][]cell {
+func reclaimStepDetails(reclaim record.Need) [][]cell {
 	var items [][]cell
-	for _, step := range need.Steps {
+	for _, step := range reclaim.Steps {
 		item := []cell{plain(step.Cost + ": " + step.Why)}
 		if step.Store != "" {
 			item = append(item, plain("Archived to store "+step.Store+"."))
 		}
 		for _, missing := range step.Missing {
-			item = append(item, styled(toneError, "Missing: "+missing))
+			item = append(item, styled(toneError, "Prerequisite not met: "+missing))
 		}
 		items = append(items, append(item, plain("How: "+step.Do)))
 	}
 	return items
 }
 
-func retainedTable(need record.Need, target record.Target) table {
+func retainedTable(reclaim record.Need, target record.Target) table {
 	t := table{header: []string{"retained", "count", "size", "reason"}, rightAligned: []int{1, 2}}
-	for _, retained := range need.Rest {
+	for _, retained := range reclaim.Rest {
 		reason := formatReason(retained.Reason, retained.Why)
 		if retained.Hint != "" {
 			reason += "; " + retained.Hint

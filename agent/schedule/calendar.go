@@ -6,18 +6,17 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// calendar is the dates and times that five fields name, without a zone.
+// calendar holds the wall-clock minutes that a cron expression matches, without a zone.
 type calendar struct {
-	dates cron.Schedule // in UTC, so that every date has all its minutes
+	dates cron.Schedule // evaluated in UTC, where every day has all its minutes
 }
 
-// after gives the first named wall-clock minute after wall, or the zero time.
+// after returns the first matching minute after wall, or the zero time.
 func (c calendar) after(wall time.Time) time.Time {
-	// The library counts in seconds; from the last second of a minute on it
-	// finds the next minute at once.
+	// The library steps by seconds, so start at the last second of the minute.
 	wall = wall.Truncate(time.Minute).Add(59 * time.Second)
-	// It gives up after five years; 29 February is eight years away around
-	// 2100, which is no leap year.
+	// The library gives up after five years, but around 2100, which is not a leap year,
+	// there are eight years between two 29 Februarys.
 	for range 3 {
 		if next := c.dates.Next(wall); !next.IsZero() {
 			return next
@@ -27,7 +26,7 @@ func (c calendar) after(wall time.Time) time.Time {
 	return time.Time{}
 }
 
-// last gives the last named minute from first, which is one, to end.
+// last returns the last matching minute between first and end. first must match.
 func (c calendar) last(first, end time.Time) time.Time {
 	for first.Before(end) {
 		next := c.after(first)

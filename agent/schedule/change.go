@@ -7,27 +7,26 @@ import (
 	"time"
 )
 
-// changesAhead is how far ahead changes of the clocks are looked for: each zone
-// that changes them does so within a year and some days.
-const changesAhead = 400 * 24 * time.Hour
+// dstLookahead is how far ahead clock changes are searched for. A zone with daylight
+// saving time has one within a little over a year.
+const dstLookahead = 400 * 24 * time.Hour
 
-// Doubt says all that a reader of the schedule should know and may not expect:
-// Warning, and the Changes in the year after a moment. Empty: nothing.
-func (s Schedule) Doubt(from time.Time) string {
-	texts := []string{s.Warning(), s.Changes(from)}
+// Warnings returns [Schedule.Warning] and [Schedule.ClockChangeWarning] combined, or "".
+func (s Schedule) Doubt /*rename:Doubt:Warnings*/ (from time.Time) string {
+	texts := []string{s.Warning(), s.ClockChangeWarning(from)}
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }
 
-// Changes says where a written time meets a change of the clocks in the year
-// after a moment: that the day does not have it, and it is run at the end of
-// the gap, or that the day has it twice, and it is run the first time (case
-// 63). Empty where it meets none, and for schedules that run on elapsed time.
-func (s Schedule) Changes(from time.Time) string {
+// ClockChangeWarning describes the scheduled times in the year after from that a clock
+// change skips or repeats. A skipped time runs at the end of the gap and a repeated time
+// runs the first time only. It returns "" if there are none or the schedule runs on
+// elapsed time.
+func (s Schedule) ClockChangeWarning(from time.Time) string {
 	var parts []string
-	for _, change := range s.changes(from) {
+	for _, change := range s.transitions(from) {
 		f, ok := s.Next(change.Add(-day - 1))
 		for ; ok && !f.At.After(change.Add(day)); f, ok = s.Next(f.At) {
-			if part := s.outOfTime(f); part != "" {
+			if part := s.describeClockChange(f); part != "" {
 				parts = append(parts, part)
 				break
 			}
@@ -36,42 +35,42 @@ func (s Schedule) Changes(from time.Time) string {
 	if len(parts) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("the clocks of %s change at such a time, and it runs once all the same: %s", s.zone, strings.Join(parts, "; "))
+	return fmt.Sprintf("the scheduled time falls in a clock change in %s; the task still runs once: %s", s.zone, strings.Join(parts, "; "))
 }
 
-// day is longer than any change of the clocks.
+// day is longer than any clock change.
 const day = 24 * time.Hour
 
-// changes gives the moments at which the clocks of the zone change.
-func (s Schedule) changes(from time.Time) []time.Time {
+// transitions returns the clock changes of the schedule's zone within dstLookahead.
+func (s Schedule) transitions(from time.Time) []time.Time {
 	if s.rule == nil || s.rule.repeats() {
 		return nil
 	}
 	var list []time.Time
 	for at := from.In(s.zone); ; {
 		_, end := at.ZoneBounds()
-		if end.IsZero() || end.After(from.Add(changesAhead)) {
+		if end.IsZero() || end.After(from.Add(dstLookahead)) {
 			return list
 		}
 		list, at = append(list, end), end
 	}
 }
 
-// outOfTime says what a change of the clocks does to a firing; empty: nothing.
-func (s Schedule) outOfTime(f Firing) string {
-	if shown := f.At.Format(writtenKey); shown != f.Key {
-		return fmt.Sprintf("%s does not come, at %s instead", f.Key, f.At.Format("15:04 MST"))
+// describeClockChange describes how a clock change affects an occurrence, or returns "".
+func (s Schedule) describeClockChange(f Occurrence) string {
+	if shown := f.At.Format(nominalKeyLayout); shown != f.Key {
+		return fmt.Sprintf("%s does not exist, runs at %s", f.Key, f.At.Format("15:04 MST"))
 	}
 	_, end := f.At.ZoneBounds()
 	if end.IsZero() || end.Sub(f.At) > day {
 		return ""
 	}
-	// The same time again after the change?
+	// Check whether the same wall-clock time occurs again after the change.
 	_, before := f.At.Zone()
 	_, after := end.Zone()
-	again := f.At.Add(time.Duration(before-after) * time.Second)
-	if before > after && !again.Before(end) {
-		return fmt.Sprintf("%s comes twice, at the first in %s", f.Key, f.At.Format("MST"))
+	repeated := f.At.Add(time.Duration(before-after) * time.Second)
+	if before > after && !repeated.Before(end) {
+		return fmt.Sprintf("%s occurs twice, runs the first time (%s)", f.Key, f.At.Format("MST"))
 	}
 	return ""
 }

@@ -2,46 +2,44 @@ package schedule
 
 import "time"
 
-// Overlap says what becomes of a firing that is due while the entry's last run
-// still goes on.
+// Overlap determines what happens when a run is due while the entry's previous run is
+// still in progress.
 type Overlap int
 
-// Skip leaves the new firing out. Queue starts it when the run has ended; of
-// several that wait the newest is run, so a run that is always too slow does
-// not pile up work.
+// Skip drops the new run. Queue starts it when the previous run ends; only the newest is
+// kept, so that a slow task does not build up a backlog.
 const (
 	Skip Overlap = iota
 	Queue
 )
 
-// Entry is a schedule that [Loop] waits for.
+// Entry is a named schedule for [Loop].
 type Entry struct {
-	Name     string // as [Name] makes it; the jitter follows from it
+	Name     string // see [Name]; also seeds the jitter
 	Schedule Schedule
-	// Jitter is how much later than its moment a firing may start, but always
-	// before the moment of the next one: firings keep their order.
+	// Jitter is the maximum delay of a run. The delay always ends before the next
+	// occurrence, so runs stay in order.
 	Jitter  time.Duration
 	Overlap Overlap
-	// CatchUp is how late a run that was missed may still start; 0: missed
-	// runs are not made up for.
+	// CatchUp is how late a missed run may still start. 0 disables catching up.
 	CatchUp time.Duration
-	// Last is the At of the last firing that is known to have been dealt with.
-	// Later ones that are past are missed. Zero: nothing was missed.
+	// Last is the time of the last occurrence known to have been handled. Later
+	// occurrences in the past count as missed. If Last is zero, none do.
 	Last time.Time
 }
 
-// Due is a firing whose time has come.
+// Due is an occurrence with its start time.
 type Due struct {
-	Entry  string // its name
-	Firing Firing
-	Start  time.Time // when it was to start: Firing.At and the jitter
-	// MadeUp is the number of earlier missed firings, reported as [Left] just
-	// before, that this run stands for as well.
-	MadeUp int
+	Entry string // name of the entry
+	Firing/*rename:Firing:Occurrence*/ Occurrence
+	Start time.Time // Occurrence.At plus jitter
+	// Coalesced is the number of earlier missed occurrences that this run replaces. They
+	// are reported as [Skipped] just before it starts.
+	Coalesced int
 }
 
-// due gives the start of a firing.
-func (e Entry) due(f Firing) Due {
+// withJitter adds the start time to an occurrence.
+func (e Entry) withJitter(f Occurrence) Due {
 	within := e.Jitter
 	if within > 0 {
 		if next, ok := e.Schedule.Next(f.At); ok {
@@ -51,18 +49,18 @@ func (e Entry) due(f Firing) Due {
 	return Due{Entry: e.Name, Firing: f, Start: f.At.Add(Jitter(e.Name, f.Key, within))}
 }
 
-// From gives up to count firings, in the order of the schedule, that start at
-// a moment or later. With a jitter the first may be one whose At lies before.
-func (e Entry) From(moment time.Time, count int) []Due {
+// Upcoming returns, in order, up to count runs that start at or after t. Because of
+// jitter, the scheduled time of the first may be before t.
+func (e Entry) From /*rename:From:Upcoming*/ (t time.Time, count int) []Due {
 	var list []Due
-	// A firing at the moment itself counts.
-	from := moment.Add(-e.Jitter - 1)
+	// Subtract 1ns so that a run at exactly t is included.
+	from := t.Add(-e.Jitter - 1)
 	for len(list) < count {
 		f, ok := e.Schedule.Next(from)
 		if !ok {
 			break
 		}
-		if due := e.due(f); !due.Start.Before(moment) {
+		if due := e.withJitter(f); !due.Start.Before(t) {
 			list = append(list, due)
 		}
 		from = f.At
@@ -70,44 +68,44 @@ func (e Entry) From(moment time.Time, count int) []Due {
 	return list
 }
 
-// Why says why a firing did not become a run.
-type Why string
+// SkipReason is the reason why an occurrence was not run. The values are stored in the
+// ledger.
+type SkipReason string
 
-// The reasons.
+// Skip reasons.
 const (
-	// Missed: nothing was running at the time, or the clock jumped over it.
-	Missed Why = "missed"
-	// Overlapped: the entry's last run still went on.
-	Overlapped Why = "overlapped"
+	// Missed means that the agent was not running or the clock jumped past the time.
+	Missed SkipReason = "missed"
+	// Overlapped means that the entry's previous run was still in progress.
+	Overlapped SkipReason = "overlapped"
 )
 
-// Left are firings of one entry that did not become a run of their own.
-type Left struct {
-	Entry   string
-	Firings []Firing // oldest first, at least one
-	More    bool     // others before them, too many to be listed
-	Why     Why
+// Skipped lists occurrences of one entry that were not run.
+type Skipped struct {
+	Entry       string
+	Occurrences []Occurrence // oldest first, at least one
+	Truncated   bool         // older occurrences were skipped too but are not listed
+	Reason      SkipReason
 }
 
-// makeUp chooses among due firings, which are in order. One that is due now
-// is run. Of those that come too late the newest is run, if it may still
-// start: it makes up for the others (a plan made twice in a row would be the
-// same plan). The rest is left.
-func (e Entry) makeUp(due []Due, now time.Time) (run *Due, left []Firing) {
+// selectRun picks the run to start from due, which is ordered oldest first. The newest is
+// started if it is on time or within the catch-up window. The others are skipped, since
+// running them back to back would produce the same plan.
+func (e Entry) selectRun(due []Due, now time.Time) (run *Due, skipped []Occurrence) {
 	if len(due) == 0 {
 		return nil, nil
 	}
 	newest := due[len(due)-1]
 	late := now.Sub(newest.Start)
-	if late > slack && late > e.CatchUp {
-		return nil, firings(due)
+	if late > lateTolerance && late > e.CatchUp {
+		return nil, occurrences(due)
 	}
-	newest.MadeUp = len(due) - 1
-	return &newest, firings(due[:len(due)-1])
+	newest.Coalesced = len(due) - 1
+	return &newest, occurrences(due[:len(due)-1])
 }
 
-func firings(due []Due) []Firing {
-	var list []Firing
+func occurrences(due []Due) []Occurrence {
+	var list []Occurrence
 	for _, d := range due {
 		list = append(list, d.Firing)
 	}

@@ -18,77 +18,77 @@ var macros = map[string]string{
 	"@hourly":   "0 * * * *",
 }
 
-// library is given numbers only; it is asked for no seconds, descriptors or
-// zone prefixes, on which it panics or guesses.
-var library = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
+// cronParser is given only numbers. Seconds, descriptors and zone prefixes are disabled
+// because the library guesses or panics on them.
+var cronParser = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
 
-// parseFields reads the five fields, or the name of such five. The second
-// result is where it may mean something else than it seems to; or empty.
+// parseFields parses a five-field expression or a macro such as @daily. It also returns a
+// warning if the expression is easy to misread.
 func parseFields(expression string) (rule, string, error) {
 	if strings.HasPrefix(expression, "@") {
 		fields, ok := macros[strings.ToLower(expression)]
 		if !ok {
-			return nil, "", fmt.Errorf("%s is not known: use @hourly, @daily, @weekly, @monthly, @yearly or @every 90m", expression)
+			return nil, "", fmt.Errorf("unknown macro %s: use @hourly, @daily, @weekly, @monthly, @yearly or @every 90m", expression)
 		}
 		expression = fields
 	}
-	words := strings.Fields(expression)
-	if len(words) != len(fields) {
-		return nil, "", fmt.Errorf("a cron expression has 5 fields (minute, hour, day of month, month, day of week), this has %d", len(words))
+	parts := strings.Fields(expression)
+	if len(parts) != len(fields) {
+		return nil, "", fmt.Errorf("a cron expression needs 5 fields (minute, hour, day of month, month, day of week), got %d", len(parts))
 	}
-	var sets [len(fields)]set
-	for i, word := range words {
+	var sets [len(fields)]valueSet
+	for i, word := range parts {
 		var err error
 		if sets[i], err = fields[i].parse(word); err != nil {
 			return nil, "", err
 		}
 	}
-	if err := neverComes(sets); err != nil {
+	if err := checkDateExists(sets); err != nil {
 		return nil, "", err
 	}
 	numbers := make([]string, len(sets))
 	for i, s := range sets {
 		numbers[i] = s.String()
 	}
-	dates, err := library.Parse(strings.Join(numbers, " "))
+	dates, err := cronParser.Parse(strings.Join(numbers, " "))
 	if err != nil {
 		return nil, "", fmt.Errorf("cron expression %q: %w", expression, err)
 	}
 	if spec, ok := dates.(*cron.SpecSchedule); ok {
 		spec.Location = time.UTC
 	}
-	if strings.Contains(words[hour], "*") {
-		return everyHour{calendar{dates}}, eitherDay(sets, words), nil
+	if strings.Contains(parts[hour], "*") {
+		return everyHour{calendar{dates}}, dayFieldsWarning(sets, parts), nil
 	}
-	return fixedHours{calendar{dates}}, eitherDay(sets, words), nil
+	return fixedHours{calendar{dates}}, dayFieldsWarning(sets, parts), nil
 }
 
-// longest is the number of days that a month can have; 29 February comes
-// every four years (case 65).
-var longest = [13]int{0, 31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}
+// maxDaysInMonth is indexed by month and includes 29 February.
+var maxDaysInMonth = [13]int{0, 31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}
 
-// neverComes refuses dates such as 30 February. With a day of week beside it
-// a date is one of two ways to be hit, so some day always comes.
-func neverComes(sets [len(fields)]set) error {
+// checkDateExists rejects dates such as 30 February. If a day of week is also given,
+// either field may match, so the schedule always has occurrences.
+func checkDateExists(sets [len(fields)]valueSet) error {
 	days, months, weekdays := sets[dayOfMonth], sets[month], sets[dayOfWeek]
 	if days.star || !weekdays.star {
 		return nil
 	}
 	for m := 1; m <= 12; m++ {
-		for d := 1; d <= longest[m]; d++ {
+		for d := 1; d <= maxDaysInMonth[m]; d++ {
 			if months.has(m) && days.has(d) {
 				return nil
 			}
 		}
 	}
-	return fmt.Errorf("day of month %s never comes in month %s", days, months)
+	return fmt.Errorf("day of month %s never occurs in month %s", days, months)
 }
 
-// eitherDay warns of cron's oldest surprise.
-func eitherDay(sets [len(fields)]set, words []string) string {
+// dayFieldsWarning warns that cron combines day of month and day of week with OR.
+func dayFieldsWarning(sets [len(fields)]valueSet, parts []string) string {
 	if sets[dayOfMonth].star || sets[dayOfWeek].star {
 		return ""
 	}
-	return fmt.Sprintf("day of month %s and day of week %s are both given: it runs when one OR the other fits, not only when both do",
-		words[dayOfMonth], words[dayOfWeek])
+	return fmt.Sprintf("day of month %s and day of week %s are both set: the task runs "+
+		"when one OR the other matches, not only when both do",
+		parts[dayOfMonth], parts[dayOfWeek])
 }

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// field is one of the five places of a cron expression.
+// field describes one of the five fields of a cron expression.
 type field struct {
-	name     string
-	low      int
-	high     int      // the last number that means something of its own
-	names    []string // of low, low+1, ...
-	question bool     // ? stands for *
+	name               string
+	low                int
+	high               int      // highest distinct value
+	names              []string // names for low, low+1, ...
+	allowsQuestionMark bool     // ? is a synonym for *
 }
 
-// The places by number.
+// Indexes into fields.
 const (
 	hour       = 1
 	dayOfMonth = 2
@@ -26,21 +26,21 @@ const (
 var fields = [5]field{
 	{name: "minute", low: 0, high: 59},
 	{name: "hour", low: 0, high: 23},
-	{name: "day of month", low: 1, high: 31, question: true},
+	{name: "day of month", low: 1, high: 31, allowsQuestionMark: true},
 	{name: "month", low: 1, high: 12, names: []string{"jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"}},
-	{name: "day of week", low: 0, high: 6, names: []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, question: true},
+	{name: "day of week", low: 0, high: 6, names: []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}, allowsQuestionMark: true},
 }
 
-// set is the numbers that a field allows.
-type set struct {
+// valueSet is the set of values that a field matches.
+type valueSet struct {
 	bits uint64
-	star bool // written as *: the field does not restrict
+	star bool // written as *, so the field is unrestricted
 }
 
-func (s set) has(n int) bool { return s.bits&(1<<n) != 0 }
+func (s valueSet) has(n int) bool { return s.bits&(1<<n) != 0 }
 
-// String gives the numbers as a list that cron reads: "0,15,30" or "*".
-func (s set) String() string {
+// String formats the set in cron syntax: "0,15,30" or "*".
+func (s valueSet) String() string {
 	if s.star {
 		return "*"
 	}
@@ -53,14 +53,14 @@ func (s set) String() string {
 	return strings.Join(numbers, ",")
 }
 
-// parse reads a list of numbers, ranges and steps. Unlike the library it
-// refuses an empty element, which would leave a field that never fits.
-func (f field) parse(text string) (set, error) {
-	var all set
+// parse parses a list of numbers, ranges and steps. Unlike the library, it rejects an
+// empty element, which would give a field that never matches.
+func (f field) parse(text string) (valueSet, error) {
+	var all valueSet
 	for element := range strings.SplitSeq(text, ",") {
-		one, err := f.element(element)
+		one, err := f.parseElement(element)
 		if err != nil {
-			return set{}, fmt.Errorf("%s %q: %w", f.name, text, err)
+			return valueSet{}, fmt.Errorf("%s %q: %w", f.name, text, err)
 		}
 		all.bits |= one.bits
 		all.star = all.star || one.star
@@ -68,35 +68,35 @@ func (f field) parse(text string) (set, error) {
 	return all, nil
 }
 
-// element reads "*", "7", "1-5", "*/15", "3/2" or "10-50/20".
-func (f field) element(text string) (set, error) {
+// parseElement parses "*", "7", "1-5", "*/15", "3/2" or "10-50/20".
+func (f field) parseElement(text string) (valueSet, error) {
 	span, stepText, stepped := strings.Cut(text, "/")
-	low, high, err := f.span(span, stepped)
+	low, high, err := f.parseRange(span, stepped)
 	if err != nil {
-		return set{}, err
+		return valueSet{}, err
 	}
 	step := 1
 	if stepped {
-		if step, err = f.step(stepText, low, high); err != nil {
-			return set{}, err
+		if step, err = f.parseStep(stepText, low, high); err != nil {
+			return valueSet{}, err
 		}
 	}
 	star := (span == "*" || span == "?") && step == 1
-	return set{f.bits(low, high, step), star}, nil
+	return valueSet{f.bits(low, high, step), star}, nil
 }
 
-// span reads what stands before a step: the first and the last number.
-func (f field) span(text string, stepped bool) (low, high int, err error) {
-	if text == "*" || text == "?" && f.question {
+// parseRange parses the part of an element before the step.
+func (f field) parseRange(text string, stepped bool) (low, high int, err error) {
+	if text == "*" || text == "?" && f.allowsQuestionMark {
 		return f.low, f.high, nil
 	}
 	from, to, ranged := strings.Cut(text, "-")
-	if low, err = f.number(from); err != nil {
+	if low, err = f.parseValue(from); err != nil {
 		return 0, 0, err
 	}
 	switch {
 	case ranged:
-		high, err = f.number(to)
+		high, err = f.parseValue(to)
 	case stepped: // 3/2 is 3-max/2
 		high = max(f.high, low)
 	default:
@@ -105,19 +105,19 @@ func (f field) span(text string, stepped bool) (low, high int, err error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	if f.isWeek() && ranged && high == 0 && low > 0 {
+	if f.isDayOfWeek() && ranged && high == 0 && low > 0 {
 		high = 7 // FRI-SUN
 	}
 	if low > high {
-		return 0, 0, fmt.Errorf("%s runs backwards: write two ranges", text)
+		return 0, 0, fmt.Errorf("range %s is reversed: write it as two ranges", text)
 	}
 	return low, high, nil
 }
 
-// step refuses a step that leaves nothing to step to: */90 minutes is every
-// hour to the library.
-func (f field) step(text string, low, high int) (int, error) {
-	step, err := digits(text)
+// parseStep rejects a step larger than the range. The library would treat */90 minutes as
+// every hour.
+func (f field) parseStep(text string, low, high int) (int, error) {
+	step, err := parseDigits(text)
 	if err != nil {
 		return 0, fmt.Errorf("step %q is not a whole number", text)
 	}
@@ -127,22 +127,22 @@ func (f field) step(text string, low, high int) (int, error) {
 	return step, nil
 }
 
-// number reads one number or name. Day 7 is Sunday, as in most crontabs.
-func (f field) number(text string) (int, error) {
+// parseValue parses a number or name. Day 7 is Sunday, as in most crontabs.
+func (f field) parseValue(text string) (int, error) {
 	for i, name := range f.names {
 		if strings.EqualFold(text, name) {
 			return f.low + i, nil
 		}
 	}
 	if strings.ContainsAny(text, "LWHlwh#") {
-		return 0, fmt.Errorf("%q is not known: L, W, H and # are those of other programs", text)
+		return 0, fmt.Errorf("invalid value %q: L, W, H and # are not supported", text)
 	}
-	n, err := digits(text)
+	n, err := parseDigits(text)
 	if err != nil {
 		return 0, fmt.Errorf("%q is not a number", text)
 	}
 	high := f.high
-	if f.isWeek() {
+	if f.isDayOfWeek() {
 		high = 7
 	}
 	if n < f.low || n > high {
@@ -151,13 +151,13 @@ func (f field) number(text string) (int, error) {
 	return n, nil
 }
 
-func (f field) isWeek() bool { return f.high == 6 }
+func (f field) isDayOfWeek() bool { return f.high == 6 }
 
-// bits folds day 7 onto Sunday.
+// bits returns the values from low to high as a bit set, mapping day 7 to Sunday.
 func (f field) bits(low, high, step int) uint64 {
 	var bits uint64
 	for n := low; n <= high; n += step {
-		if f.isWeek() {
+		if f.isDayOfWeek() {
 			bits |= 1 << (n % 7)
 		} else {
 			bits |= 1 << n
@@ -166,9 +166,8 @@ func (f field) bits(low, high, step int) uint64 {
 	return bits
 }
 
-// digits reads a number of one to three digits and nothing else; Atoi would
-// take a sign.
-func digits(text string) (int, error) {
+// parseDigits parses one to three digits. Unlike strconv.Atoi, it rejects a sign.
+func parseDigits(text string) (int, error) {
 	for _, r := range text {
 		if r < '0' || r > '9' {
 			return 0, strconv.ErrSyntax

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// tick is how long the clock is left unread at most. A clock that was set, or
-// a machine that slept, is noticed within it.
-const tick = time.Minute
+// pollInterval is the longest time between two clock readings. A clock adjustment or a
+// system suspend is noticed within it.
+const pollInterval = time.Minute
 
-// Clock is the time that a loop goes by. Now has to be the wall clock, that
-// people set. After sends once, when a duration has passed.
+// Clock is the time source of a loop. Now must return wall-clock time, including
+// adjustments. After works like [time.After].
 type Clock struct {
 	Now   func() time.Time
 	After func(time.Duration) <-chan time.Time
@@ -21,137 +21,133 @@ type Clock struct {
 	Simulated bool
 }
 
-// System is the clock of the machine.
-func System() Clock {
-	// Without Round a comparison would go by the monotonic clock, which does
-	// not know that the other one was set.
+// SystemClock returns the machine's clock.
+func System /*rename:System:SystemClock*/ () Clock {
+	// Round(0) strips the monotonic reading, which would hide clock adjustments.
 	return Clock{Now: func() time.Time { return time.Now().Round(0) }, After: time.After}
 }
 
-// Handler does what a loop finds due.
+// Handler performs the runs that a loop starts.
 type Handler interface {
-	// Fire does a run and returns when it is over. Runs of one entry never
-	// overlap; each is in a goroutine of its own. When ctx ends the run is
-	// to stop after its current action: the loop waits for it.
+	// Fire performs a run and returns when it has ended. Each call is made in its own
+	// goroutine, and runs of one entry never overlap. When ctx is cancelled the run
+	// should stop after its current action; the loop waits for it.
 	Fire(ctx context.Context, due Due)
-	// Left is told of firings that do not become runs, in the loop's own
-	// goroutine: it must not wait for anything long.
-	Left(left Left)
-	// Broke is told, in the run's goroutine, that Fire panicked. Other runs,
-	// and later ones of the entry, go on.
-	Broke(due Due, err error)
+	// OnSkip is called for occurrences that are not run. It is called in the loop's
+	// goroutine and must not block.
+	OnSkip(skipped Skipped)
+	// OnPanic is called in the run's goroutine if Fire panics. The loop continues.
+	OnPanic(due Due, err error)
 }
 
-// Loop starts what is due until ctx has ended, and returns when the last run
-// has. What was missed since each entry's Last is dealt with first. A run that
-// waits for the end of another one when ctx ends is not started and not
-// reported: it counts as missed when the entry is looped over again.
+// Loop starts runs when they are due until ctx is cancelled, then waits for the runs in
+// progress. It first handles the occurrences missed since each entry's Last. A queued run
+// is neither started nor reported after cancellation; the next Loop counts it as missed.
 func Loop(ctx context.Context, entries []Entry, clock Clock, handler Handler) {
-	l := &loop{clock: clock, handler: handler, over: make(chan *waiting), read: clock.Now()}
+	l := &loop{clock: clock, handler: handler, finished: make(chan *entryState), lastNow: clock.Now()}
 	for _, e := range entries {
-		l.entries = append(l.entries, newWaiting(e, l.read))
+		l.entries = append(l.entries, newEntryState(e, l.lastNow))
 	}
 	for ctx.Err() == nil {
 		l.startDue(ctx)
 		select {
 		case <-ctx.Done():
-		case w := <-l.over:
-			l.ended(ctx, w)
+		case state := <-l.finished:
+			l.finishRun(ctx, state)
 		case <-l.clock.After(l.untilNext()):
 		}
 	}
-	for l.runs > 0 {
-		<-l.over
-		l.runs--
+	for l.active > 0 {
+		<-l.finished
+		l.active--
 	}
 }
 
-// loop is the state of one Loop. Only its own goroutine touches it; runs
-// report their end through a channel. No lock is held while waiting.
+// loop is the state of a Loop call. Only its own goroutine accesses it, so it needs no
+// lock.
 type loop struct {
-	clock   Clock
-	handler Handler
-	entries []*waiting
-	over    chan *waiting // a run of the entry has ended
-	runs    int           // that go on
-	read    time.Time     // the clock, when it was last read
+	clock    Clock
+	handler  Handler
+	entries  []*entryState
+	finished chan *entryState // receives an entry when its run ends
+	active   int              // number of runs in progress
+	lastNow  time.Time        // the previous clock reading
 }
 
-// startDue reads the clock and starts what it says is due.
 func (l *loop) startDue(ctx context.Context) {
 	now := l.clock.Now()
-	// Smaller steps back, as time servers cause, only make the wait longer.
-	back := l.read.Sub(now) > tick
-	l.read = now
-	for _, w := range l.entries {
-		if back {
-			w.setBack(now)
+	// Small backward steps, as made by NTP, only lengthen the wait.
+	wentBack := l.lastNow.Sub(now) > pollInterval
+	l.lastNow = now
+	for _, state := range l.entries {
+		if wentBack {
+			state.rewind(now)
 		}
-		due, more := w.take(now)
-		run, left := w.makeUp(due, now)
-		if len(left) > 0 {
-			l.handler.Left(Left{Entry: w.Name, Firings: left, More: more, Why: Missed})
+		due, more := state.takeDue(now)
+		run, skipped := state.selectRun(due, now)
+		if len(skipped) > 0 {
+			l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: skipped, Truncated: more, Reason: Missed})
 		}
 		if run != nil && ctx.Err() == nil {
-			l.start(ctx, w, *run)
+			l.start(ctx, state, *run)
 		}
 	}
 }
 
-// start begins a run, unless the entry's last one still goes on.
-func (l *loop) start(ctx context.Context, w *waiting, due Due) {
-	if w.running {
-		l.overlap(w, due)
+// start starts a run unless the entry's previous run is still in progress.
+func (l *loop) start(ctx context.Context, state *entryState, due Due) {
+	if state.running {
+		l.handleOverlap(state, due)
 		return
 	}
-	w.running = true
-	w.past.note(due.Firing.At)
-	l.runs++
+	state.running = true
+	state.history.add(due.Firing.At)
+	l.active++
 	go func() {
-		defer func() { l.over <- w }()
+		defer func() { l.finished <- state }()
 		defer func() {
 			if value := recover(); value != nil {
-				l.handler.Broke(due, fmt.Errorf("run %s of %s panicked: %v\n%s", due.Firing.Key, due.Entry, value, debug.Stack()))
+				l.handler.OnPanic(due, fmt.Errorf("run %s of %s panicked: %v\n%s", due.Firing.Key, due.Entry, value, debug.Stack()))
 			}
 		}()
 		l.handler.Fire(ctx, due)
 	}()
 	if l.clock.Simulated {
-		l.ended(ctx, <-l.over)
+		l.finishRun(ctx, <-l.finished)
 	}
 }
 
-// overlap queues a firing or leaves it out.
-func (l *loop) overlap(w *waiting, due Due) {
-	out := due
-	if w.Overlap == Queue {
-		waits := w.queued
-		w.queued = &due
-		if waits == nil {
+// handleOverlap queues or skips a run, according to the entry's Overlap.
+func (l *loop) handleOverlap(state *entryState, due Due) {
+	skipped := due
+	if state.Overlap == Queue {
+		previous := state.queued
+		state.queued = &due
+		if previous == nil {
 			return
 		}
-		out = *waits
+		skipped = *previous
 	}
-	l.handler.Left(Left{Entry: w.Name, Firings: []Firing{out.Firing}, Why: Overlapped})
+	l.handler.OnSkip(Skipped{Entry: state.Name, Occurrences: []Occurrence{skipped.Firing}, Reason: Overlapped})
 }
 
-// ended lets the next run of the entry begin.
-func (l *loop) ended(ctx context.Context, w *waiting) {
-	l.runs--
-	w.running = false
-	if next := w.queued; next != nil && ctx.Err() == nil {
-		w.queued = nil
-		l.start(ctx, w, *next)
+// finishRun marks an entry as idle and starts its queued run, if any.
+func (l *loop) finishRun(ctx context.Context, state *entryState) {
+	l.active--
+	state.running = false
+	if next := state.queued; next != nil && ctx.Err() == nil {
+		state.queued = nil
+		l.start(ctx, state, *next)
 	}
 }
 
-// untilNext gives how long nothing can become due, at most a tick.
+// untilNext returns the time until the next run is due, at most pollInterval.
 func (l *loop) untilNext() time.Duration {
 	now := l.clock.Now()
-	wait := tick
-	for _, w := range l.entries {
-		if w.next != nil {
-			wait = min(wait, w.next.Start.Sub(now))
+	wait := pollInterval
+	for _, state := range l.entries {
+		if state.next != nil {
+			wait = min(wait, state.next.Start.Sub(now))
 		}
 	}
 	return max(wait, 0)

@@ -18,69 +18,70 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// diary is a handler that writes down what it is told. Its runs take a while
-// and ignore, as a run does within an action, that they are to stop.
-type diary struct {
-	takes time.Duration
-	panic string // a key
-	now   func() time.Time
+// recorder is a Handler that logs its calls. Its runs ignore cancellation, like a real
+// run in the middle of an action.
+type recorder struct {
+	duration time.Duration
+	panicKey string // key of the occurrence whose run panics
+	now      func() time.Time
 
 	mu    sync.Mutex
 	lines []string
 }
 
-func (d *diary) write(format string, args ...any) {
+func (d *recorder) write(format string, args ...any) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.lines = append(d.lines, d.now().UTC().Format("02T15:04:05 ")+fmt.Sprintf(format, args...))
 }
 
-func (d *diary) Fire(ctx context.Context, due Due) {
-	made := ""
-	if due.MadeUp > 0 {
-		made = fmt.Sprintf(" for %d more", due.MadeUp)
+func (d *recorder) Fire(ctx context.Context, due Due) {
+	suffix := ""
+	if due.Coalesced > 0 {
+		suffix = fmt.Sprintf(" for %d more", due.Coalesced)
 	}
-	d.write("%s runs %s%s", due.Entry, due.Firing.Key, made)
-	if due.Firing.Key == d.panic {
+	d.write("%s runs %s%s", due.Entry, due.Firing.Key, suffix)
+	if due.Firing.Key == d.panicKey {
 		panic("no such queue manager")
 	}
-	if d.takes > 0 {
-		<-time.After(d.takes)
+	if d.duration > 0 {
+		<-time.After(d.duration)
 		d.write("%s ends, stopped: %v", due.Entry, ctx.Err() != nil)
 	}
 }
 
-func (d *diary) Left(left Left) {
+func (d *recorder) OnSkip(skipped Skipped) {
 	var keys []string
-	for _, f := range left.Firings {
+	for _, f := range skipped.Occurrences {
 		keys = append(keys, f.Key)
 	}
-	if left.More {
+	if skipped.Truncated {
 		keys = append(keys, "more")
 	}
-	d.write("%s %s %s", left.Entry, left.Why, strings.Join(keys, " "))
+	d.write("%s %s %s", skipped.Entry, skipped.Reason, strings.Join(keys, " "))
 }
 
-func (d *diary) Broke(due Due, err error) {
+func (d *recorder) OnPanic(due Due, err error) {
 	first, _, _ := strings.Cut(err.Error(), "\n")
 	d.write("%s: %s", due.Entry, first)
 }
 
-// adjustable is the bubble's clock, which people set.
-type adjustable struct{ offset atomic.Int64 }
+// adjustableClock is the synctest clock plus an adjustable offset.
+type adjustableClock struct{ offset atomic.Int64 }
 
-func (a *adjustable) now() time.Time { return time.Now().Round(0).Add(time.Duration(a.offset.Load())) }
-func (a *adjustable) set(by time.Duration) {
+func (a *adjustableClock) now() time.Time {
+	return time.Now().Round(0).Add(time.Duration(a.offset.Load()))
+}
+func (a *adjustableClock) shift(by time.Duration) {
 	a.offset.Add(int64(by))
 }
 
-// looped runs a loop in a bubble, whose clock begins at 2000-01-01 00:00 UTC,
-// a Saturday, and gives what was written down. act is done beside it; when it
-// returns the loop is to end.
-func looped(t *testing.T, d *diary, entries []Entry, act func(*adjustable)) []string {
+// runLoop runs Loop in a synctest bubble until act returns, and returns the recorded
+// calls. The clock starts on Saturday 2000-01-01 at 00:00 UTC.
+func runLoop(t *testing.T, d *recorder, entries []Entry, act func(*adjustableClock)) []string {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		clock := &adjustable{}
+		clock := &adjustableClock{}
 		d.now = clock.now
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan struct{})
@@ -95,14 +96,14 @@ func looped(t *testing.T, d *diary, entries []Entry, act func(*adjustable)) []st
 	return d.lines
 }
 
-// pass lets time go by in a bubble.
-func pass(by time.Duration) { <-time.After(by) }
+// advance lets fake time pass.
+func advance(by time.Duration) { <-time.After(by) }
 
-func entry(t *testing.T, expression string) Entry {
-	return Entry{Name: "nightly/a", Schedule: parsed(t, expression, "UTC")}
+func newEntry(t *testing.T, expression string) Entry {
+	return Entry{Name: "nightly/a", Schedule: mustParse(t, expression, "UTC")}
 }
 
-func check(t *testing.T, got []string, want ...string) {
+func checkLines(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -110,9 +111,9 @@ func check(t *testing.T, got []string, want ...string) {
 }
 
 func TestLoopFires(t *testing.T) {
-	other := Entry{Name: "nightly/b", Schedule: parsed(t, "15 1 * * *", "UTC"), Jitter: 10 * time.Minute}
-	got := looped(t, &diary{}, []Entry{entry(t, "0 1,2 * * *"), other, {Name: "never"}}, func(*adjustable) { pass(26*time.Hour + time.Second) })
-	check(t, got,
+	other := Entry{Name: "nightly/b", Schedule: mustParse(t, "15 1 * * *", "UTC"), Jitter: 10 * time.Minute}
+	got := runLoop(t, &recorder{}, []Entry{newEntry(t, "0 1,2 * * *"), other, {Name: "never"}}, func(*adjustableClock) { advance(26*time.Hour + time.Second) })
+	checkLines(t, got,
 		"01T01:00:00 nightly/a runs 2000-01-01T01:00",
 		"01T01:22:49 nightly/b runs 2000-01-01T01:15",
 		"01T02:00:00 nightly/a runs 2000-01-01T02:00",
@@ -122,54 +123,54 @@ func TestLoopFires(t *testing.T) {
 }
 
 func TestLoopCatchesUp(t *testing.T) {
-	e := entry(t, "50 * * * *")
+	e := newEntry(t, "50 * * * *")
 	e.Last = time.Date(1999, 12, 31, 20, 50, 0, 0, time.UTC)
-	brief := func(*adjustable) { pass(time.Minute) }
+	brief := func(*adjustableClock) { advance(time.Minute) }
 	e.CatchUp = 10 * time.Minute
-	check(t, looped(t, &diary{}, []Entry{e}, brief),
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, brief),
 		"01T00:00:00 nightly/a missed 1999-12-31T21:50:00Z 1999-12-31T22:50:00Z",
 		"01T00:00:00 nightly/a runs 1999-12-31T23:50:00Z for 2 more")
 	e.CatchUp = 10*time.Minute - time.Second
-	check(t, looped(t, &diary{}, []Entry{e}, brief),
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, brief),
 		"01T00:00:00 nightly/a missed 1999-12-31T21:50:00Z 1999-12-31T22:50:00Z 1999-12-31T23:50:00Z")
 	e.CatchUp = 0
 	e.Last = time.Date(1999, 12, 31, 23, 0, 0, 0, time.UTC)
-	check(t, looped(t, &diary{}, []Entry{e}, brief),
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, brief),
 		"01T00:00:00 nightly/a missed 1999-12-31T23:50:00Z")
 	e.Last = time.Time{}
-	check(t, looped(t, &diary{}, []Entry{e}, brief))
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, brief))
 }
 
-// A firing that only waits for its jitter when the loop begins is not missed,
-// known or not.
-func TestLoopStartsInAJitter(t *testing.T) {
-	e := entry(t, "30 23 * * *")
+// A run whose jitter has not elapsed when the loop starts is not missed, whether or not
+// Last is set.
+func TestLoopStartsDuringJitter(t *testing.T) {
+	e := newEntry(t, "30 23 * * *")
 	e.Jitter = 20 * time.Hour
 	start := e.From(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)[0].Start
 	for _, last := range []time.Time{{}, time.Date(1999, 12, 30, 23, 30, 0, 0, time.UTC)} {
 		e.Last = last
-		check(t, looped(t, &diary{}, []Entry{e}, func(*adjustable) { pass(20 * time.Hour) }),
+		checkLines(t, runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(20 * time.Hour) }),
 			start.Format("02T15:04:05 ")+"nightly/a runs 1999-12-31T23:30")
 	}
 }
 
-// Of what began before the loop and is not known to it nothing is missed.
-func TestLoopBeginsAnew(t *testing.T) {
-	e := entry(t, "0 * * * *")
+// Without Last, runs that started before the loop do not count as missed.
+func TestLoopFirstStart(t *testing.T) {
+	e := newEntry(t, "0 * * * *")
 	e.Jitter = time.Hour
 	e.CatchUp = time.Hour
 	for _, name := range []string{"a", "b", "c", "d"} { // their jitters differ
 		e.Name = name
 		first := e.From(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC), 1)[0]
-		check(t, looped(t, &diary{}, []Entry{e}, func(*adjustable) { pass(time.Until(first.Start) + time.Second) }),
+		checkLines(t, runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(time.Until(first.Start) + time.Second) }),
 			first.Start.Format("02T15:04:05 ")+name+" runs "+first.Firing.Key)
 	}
 }
 
 func TestLoopOverlap(t *testing.T) {
-	e := entry(t, "*/5 * * * *")
-	half := func(*adjustable) { pass(31 * time.Minute) }
-	check(t, looped(t, &diary{takes: 17 * time.Minute}, []Entry{e}, half),
+	e := newEntry(t, "*/5 * * * *")
+	halfHour := func(*adjustableClock) { advance(31 * time.Minute) }
+	checkLines(t, runLoop(t, &recorder{duration: 17 * time.Minute}, []Entry{e}, halfHour),
 		"01T00:05:00 nightly/a runs 2000-01-01T00:05:00Z",
 		"01T00:10:00 nightly/a overlapped 2000-01-01T00:10:00Z",
 		"01T00:15:00 nightly/a overlapped 2000-01-01T00:15:00Z",
@@ -179,7 +180,7 @@ func TestLoopOverlap(t *testing.T) {
 		"01T00:30:00 nightly/a overlapped 2000-01-01T00:30:00Z",
 		"01T00:42:00 nightly/a ends, stopped: true")
 	e.Overlap = Queue
-	check(t, looped(t, &diary{takes: 17 * time.Minute}, []Entry{e}, half),
+	checkLines(t, runLoop(t, &recorder{duration: 17 * time.Minute}, []Entry{e}, halfHour),
 		"01T00:05:00 nightly/a runs 2000-01-01T00:05:00Z",
 		"01T00:15:00 nightly/a overlapped 2000-01-01T00:10:00Z",
 		"01T00:20:00 nightly/a overlapped 2000-01-01T00:15:00Z",
@@ -189,27 +190,27 @@ func TestLoopOverlap(t *testing.T) {
 		"01T00:39:00 nightly/a ends, stopped: true")
 }
 
-// A panic costs one run, not the slot of the entry (in the cron library it
-// could) and not the process.
-func TestLoopOutlivesAPanic(t *testing.T) {
-	d := &diary{panic: "2000-01-01T00:10:00Z"}
-	check(t, looped(t, d, []Entry{entry(t, "*/5 * * * *")}, func(*adjustable) { pass(16 * time.Minute) }),
+// A panic ends one run. It neither blocks the entry, as it can in the cron library, nor
+// ends the process.
+func TestLoopSurvivesPanic(t *testing.T) {
+	d := &recorder{panicKey: "2000-01-01T00:10:00Z"}
+	checkLines(t, runLoop(t, d, []Entry{newEntry(t, "*/5 * * * *")}, func(*adjustableClock) { advance(16 * time.Minute) }),
 		"01T00:05:00 nightly/a runs 2000-01-01T00:05:00Z",
 		"01T00:10:00 nightly/a runs 2000-01-01T00:10:00Z",
 		"01T00:10:00 nightly/a: run 2000-01-01T00:10:00Z of nightly/a panicked: no such queue manager",
 		"01T00:15:00 nightly/a runs 2000-01-01T00:15:00Z")
 }
 
-// The clock is set back by two hours: fixed hours do not come twice, the rest
-// goes on at once.
+// After the clock is set back two hours, fixed-hour runs are not repeated and interval
+// runs continue.
 func TestLoopClockSetBack(t *testing.T) {
-	entries := []Entry{entry(t, "30 1,2 * * *"), {Name: "watch", Schedule: parsed(t, "@every 1h", "UTC")}}
-	got := looped(t, &diary{}, entries, func(clock *adjustable) {
-		pass(2*time.Hour + 10*time.Minute)
-		clock.set(-2 * time.Hour)
-		pass(3 * time.Hour)
+	entries := []Entry{newEntry(t, "30 1,2 * * *"), {Name: "watch", Schedule: mustParse(t, "@every 1h", "UTC")}}
+	got := runLoop(t, &recorder{}, entries, func(clock *adjustableClock) {
+		advance(2*time.Hour + 10*time.Minute)
+		clock.shift(-2 * time.Hour)
+		advance(3 * time.Hour)
 	})
-	check(t, got,
+	checkLines(t, got,
 		"01T01:00:00 watch runs 2000-01-01T01:00:00Z",
 		"01T01:30:00 nightly/a runs 2000-01-01T01:30",
 		"01T02:00:00 watch runs 2000-01-01T02:00:00Z",
@@ -219,71 +220,69 @@ func TestLoopClockSetBack(t *testing.T) {
 		"01T03:00:00 watch runs 2000-01-01T03:00:00Z")
 }
 
-// A time server's small steps bring no firing back, nor start it early.
+// Small NTP corrections neither repeat a run nor start it early.
 func TestLoopSmallSteps(t *testing.T) {
-	got := looped(t, &diary{}, []Entry{entry(t, "*/2 * * * *")}, func(clock *adjustable) {
+	got := runLoop(t, &recorder{}, []Entry{newEntry(t, "*/2 * * * *")}, func(clock *adjustableClock) {
 		for range 10 {
-			pass(30 * time.Second)
-			clock.set(-7 * time.Second)
+			advance(30 * time.Second)
+			clock.shift(-7 * time.Second)
 		}
 	})
-	check(t, got,
+	checkLines(t, got,
 		"01T00:02:00 nightly/a runs 2000-01-01T00:02:00Z")
 }
 
-// The clock jumps ahead, or the machine slept: what lies between is missed,
-// and noticed within a minute.
+// After a forward jump or a suspend, the missed runs are noticed within a minute.
 func TestLoopClockSetForward(t *testing.T) {
-	e := entry(t, "30 * * * *")
+	e := newEntry(t, "30 * * * *")
 	e.CatchUp = time.Hour
-	got := looped(t, &diary{}, []Entry{e}, func(clock *adjustable) {
-		pass(10*time.Minute + time.Second)
-		clock.set(3 * time.Hour)
-		pass(time.Minute)
-		clock.set(-3 * time.Hour) // it was a mistake
-		pass(time.Hour)
+	got := runLoop(t, &recorder{}, []Entry{e}, func(clock *adjustableClock) {
+		advance(10*time.Minute + time.Second)
+		clock.shift(3 * time.Hour)
+		advance(time.Minute)
+		clock.shift(-3 * time.Hour) // undo the jump
+		advance(time.Hour)
 	})
-	check(t, got,
+	checkLines(t, got,
 		"01T03:11:00 nightly/a missed 2000-01-01T00:30:00Z 2000-01-01T01:30:00Z",
 		"01T03:11:00 nightly/a runs 2000-01-01T02:30:00Z for 2 more",
 		"01T00:30:00 nightly/a runs 2000-01-01T00:30:00Z")
 }
 
-// A wrong clock of another century does not silence a schedule for ever.
-func TestLoopClockOfAnotherCentury(t *testing.T) {
-	e := entry(t, "0 1 * * *")
+// A Last far in the future, from a wrong clock, does not disable the schedule.
+func TestLoopLastInFuture(t *testing.T) {
+	e := newEntry(t, "0 1 * * *")
 	e.Last = time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC)
-	check(t, looped(t, &diary{}, []Entry{e}, func(*adjustable) { pass(2 * time.Hour) }),
+	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(2 * time.Hour) }),
 		"01T01:00:00 nightly/a runs 2000-01-01T01:00")
 }
 
 func TestLoopLongGap(t *testing.T) {
-	e := entry(t, "* * * * *")
+	e := newEntry(t, "* * * * *")
 	e.Last = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
 	e.CatchUp = time.Hour
-	got := looped(t, &diary{}, []Entry{e}, func(*adjustable) { pass(time.Second) })
-	if len(got) != 2 || strings.Count(got[0], "Z") != listed-1 || !strings.HasSuffix(got[0], " more") || !strings.HasSuffix(got[1], "for 999 more") {
+	got := runLoop(t, &recorder{}, []Entry{e}, func(*adjustableClock) { advance(time.Second) })
+	if len(got) != 2 || strings.Count(got[0], "Z") != maxListed-1 || !strings.HasSuffix(got[0], " more") || !strings.HasSuffix(got[1], "for 999 more") {
 		t.Errorf("%.200q", got)
 	}
 }
 
-// Ninety nights: each has its run, once, at its time; no time is waited for
-// by asking again and again.
-func TestLoopSeason(t *testing.T) {
-	var asked atomic.Int64
-	d := &diary{takes: time.Minute}
+// Each of 90 nights has one run, and the loop does not busy-wait.
+func TestLoopNinetyNights(t *testing.T) {
+	var clockReads atomic.Int64
+	d := &recorder{duration: time.Minute}
 	synctest.Test(t, func(t *testing.T) {
 		d.now = time.Now
 		ctx, cancel := context.WithTimeout(t.Context(), 90*24*time.Hour)
 		defer cancel()
-		clock := Clock{Now: func() time.Time { asked.Add(1); return time.Now() }, After: time.After}
-		Loop(ctx, []Entry{{Name: "n", Schedule: parsed(t, "30 2 * * *", "Europe/Berlin"), Jitter: time.Hour}}, clock, d)
+		clock := Clock{Now: func() time.Time { clockReads.Add(1); return time.Now() }, After: time.After}
+		Loop(ctx, []Entry{{Name: "n", Schedule: mustParse(t, "30 2 * * *", "Europe/Berlin"), Jitter: time.Hour}}, clock, d)
 	})
 	if len(d.lines) != 180 {
 		t.Errorf("%d lines, want a begin and an end for each of 90 nights", len(d.lines))
 	}
-	if most := int64(2*90*24*60 + 1000); asked.Load() > most {
-		t.Errorf("the clock was read %d times, want at most %d", asked.Load(), most)
+	if limit := int64(2*90*24*60 + 1000); clockReads.Load() > limit {
+		t.Errorf("the clock was read %d times, want at most %d", clockReads.Load(), limit)
 	}
 }
 
@@ -292,31 +291,31 @@ func TestLoopGoexit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 11*time.Minute)
 		defer cancel()
-		var h exiting
-		Loop(ctx, []Entry{entry(t, "*/5 * * * *")}, System(), &h)
+		var h goexitHandler
+		Loop(ctx, []Entry{newEntry(t, "*/5 * * * *")}, System(), &h)
 		if h.runs.Load() != 2 {
 			t.Errorf("%d runs, want 2", h.runs.Load())
 		}
 	})
 }
 
-type exiting struct{ runs atomic.Int64 }
+type goexitHandler struct{ runs atomic.Int64 }
 
-func (e *exiting) Fire(context.Context, Due) {
+func (e *goexitHandler) Fire(context.Context, Due) {
 	e.runs.Add(1)
 	runtime.Goexit()
 }
-func (e *exiting) Left(Left)        {}
-func (e *exiting) Broke(Due, error) {}
+func (e *goexitHandler) OnSkip(Skipped)     {}
+func (e *goexitHandler) OnPanic(Due, error) {}
 
-// A run is told to stop, and what waits behind it is not begun.
+// Cancellation reaches the current run, and the queued run is not started.
 func TestLoopStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cause := errors.New("signal")
 		ctx, cancel := context.WithCancelCause(t.Context())
-		e := entry(t, "*/5 * * * *")
+		e := newEntry(t, "*/5 * * * *")
 		e.Overlap = Queue
-		h := &obedient{}
+		h := &cancelAwareHandler{}
 		time.AfterFunc(11*time.Minute, func() { cancel(cause) })
 		Loop(ctx, []Entry{e}, System(), h)
 		if got := time.Now().UTC().Format(time.TimeOnly); got != "00:11:00" || h.runs.Load() != 1 {
@@ -325,9 +324,9 @@ func TestLoopStops(t *testing.T) {
 	})
 }
 
-type obedient struct{ exiting }
+type cancelAwareHandler struct{ goexitHandler }
 
-func (o *obedient) Fire(ctx context.Context, _ Due) {
+func (o *cancelAwareHandler) Fire(ctx context.Context, _ Due) {
 	o.runs.Add(1)
 	<-ctx.Done()
 }
@@ -345,11 +344,11 @@ func TestSimulatedClock(t *testing.T) {
 			}
 			return time.After(0)
 		}}
-		a, b := entry(t, "0 2 * * *"), entry(t, "0 1,2 * * *")
+		a, b := newEntry(t, "0 2 * * *"), newEntry(t, "0 1,2 * * *")
 		b.Name = "nightly/b"
-		d := &diary{takes: time.Hour, now: clock.Now}
+		d := &recorder{duration: time.Hour, now: clock.Now}
 		Loop(ctx, []Entry{a, b}, clock, d)
-		check(t, d.lines,
+		checkLines(t, d.lines,
 			"05T01:00:00 nightly/b runs 2026-01-05T01:00", "05T01:00:00 nightly/b ends, stopped: false",
 			"05T02:00:00 nightly/a runs 2026-01-05T02:00", "05T02:00:00 nightly/a ends, stopped: false",
 			"05T02:00:00 nightly/b runs 2026-01-05T02:00", "05T02:00:00 nightly/b ends, stopped: false")

@@ -5,39 +5,37 @@ import (
 	"time"
 )
 
-// remembered is how many runs of an entry are known again after the clock was
-// set back: three years of a nightly run, seventeen hours of one each minute.
-const remembered = 1024
+// historySize is the number of runs per entry that are recognized after the clock is set
+// back: three years of nightly runs, or 17 hours at one per minute.
+const historySize = 1024
 
-// memory knows the latest runs of an entry by their moment. A clock that is
-// set back makes hours come again, and they are treated as a doubled hour is:
-// with fixed hours nothing is done twice; on elapsed time it is, under a key
-// of its own. (In the cron library nothing ran for as long as the clock was
-// set back: its issue 480.)
-type memory struct {
-	times map[int64]int // how often, by Unix seconds
-	order []int64       // oldest first
+// runHistory records the scheduled times of an entry's latest runs. When the clock is set
+// back, times recur and are treated like a repeated DST hour: a fixed-hour schedule does
+// not run again, and an elapsed-time schedule runs again under a new key. (The cron
+// library does not run at all until the clock has caught up; see its issue 480.)
+type runHistory struct {
+	counts map[int64]int // number of runs by Unix time
+	order  []int64       // oldest first
 }
 
-// note remembers a run.
-func (m *memory) note(at time.Time) {
-	if m.times == nil {
-		m.times = make(map[int64]int)
+func (m *runHistory) add(at time.Time) {
+	if m.counts == nil {
+		m.counts = make(map[int64]int)
 	}
 	second := at.Unix()
-	if m.times[second]++; m.times[second] > 1 {
+	if m.counts[second]++; m.counts[second] > 1 {
 		return
 	}
-	if m.order = append(m.order, second); len(m.order) > remembered {
-		delete(m.times, m.order[0])
+	if m.order = append(m.order, second); len(m.order) > historySize {
+		delete(m.counts, m.order[0])
 		m.order = m.order[1:]
 	}
 }
 
-// again gives a firing as it is to be done now; false where it was done and
-// is not repeated.
-func (m *memory) again(f Firing, repeats bool) (Firing, bool) {
-	times := m.times[f.At.Unix()]
+// resolve returns the occurrence unchanged if it has not run yet. Otherwise it adds a
+// repeat count to the key and reports whether the occurrence should run again.
+func (m *runHistory) resolve(f Occurrence, repeats bool) (Occurrence, bool) {
+	times := m.counts[f.At.Unix()]
 	if times == 0 {
 		return f, true
 	}

@@ -12,23 +12,22 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// The zones of the oracle: changes at night, at midnight, by half an hour, by
-// a government's word two weeks before, around Ramadan, never, and none since
-// some year.
+// oracleZones includes zones that change at night, at midnight, by half an hour, at two
+// weeks' notice, around Ramadan, never, and no longer.
 var oracleZones = []string{"Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Beirut", "America/Havana",
 	"America/Sao_Paulo", "Pacific/Apia", "Asia/Kathmandu", "Africa/Casablanca", "Asia/Tehran", "UTC"}
 
-// plain is a schedule for the oracle: what an expression means, written down
-// without reading any. In days of month and week, 0 stands for *.
-type plain struct {
+// refSchedule is a reference schedule that is defined by bit sets, independently of the
+// parser. For days and weekdays, 0 means *.
+type refSchedule struct {
 	minutes, hours, days, weekdays uint64
 	elapsed                        bool
 	expression                     string
 }
 
-// covers says whether a day is meant. Both kinds of day given: one of them
-// is enough.
-func (p plain) covers(day time.Time) bool {
+// matchesDay reports whether the schedule runs on day. If both days and weekdays are set,
+// either may match.
+func (p refSchedule) matchesDay(day time.Time) bool {
 	onDay, onWeekday := p.days>>day.Day()&1 == 1, p.weekdays>>day.Weekday()&1 == 1
 	switch {
 	case p.days == 0 && p.weekdays == 0:
@@ -41,16 +40,15 @@ func (p plain) covers(day time.Time) bool {
 	return onDay || onWeekday
 }
 
-// means says whether a minute of a day that is meant is meant.
-func (p plain) means(minute int) bool {
+// matchesMinute reports whether the schedule runs at the given minute of the day.
+func (p refSchedule) matchesMinute(minute int) bool {
 	return p.hours>>(minute/60)&1 == 1 && p.minutes>>(minute%60)&1 == 1
 }
 
-// randomPlain writes a schedule down at random.
-func randomPlain(r *rand.Rand) plain {
-	some := func(low, high, most int) (uint64, string) {
+func randomRefSchedule(r *rand.Rand) refSchedule {
+	randomSet := func(low, high, maxCount int) (uint64, string) {
 		var set uint64
-		for range 1 + r.IntN(most) {
+		for range 1 + r.IntN(maxCount) {
 			set |= 1 << (low + r.IntN(high-low+1))
 		}
 		var list []string
@@ -59,10 +57,10 @@ func randomPlain(r *rand.Rand) plain {
 		}
 		return set, strings.Join(list, ",")
 	}
-	p := plain{}
+	p := refSchedule{}
 	minutes, hours, days, weekdays := "", "", "*", "*"
-	p.minutes, minutes = some(0, 59, 3)
-	p.hours, hours = some(0, 4, 3) // clocks change at night
+	p.minutes, minutes = randomSet(0, 59, 3)
+	p.hours, hours = randomSet(0, 4, 3) // clocks change at night
 	switch r.IntN(5) {
 	case 0:
 		p.hours, hours, p.elapsed = 1<<24-1, "*", true
@@ -74,17 +72,17 @@ func randomPlain(r *rand.Rand) plain {
 		}
 	}
 	if r.IntN(4) == 0 {
-		p.days, days = some(1, 31, 3)
+		p.days, days = randomSet(1, 31, 3)
 	}
 	if r.IntN(4) == 0 {
-		p.weekdays, weekdays = some(0, 6, 3)
+		p.weekdays, weekdays = randomSet(0, 6, 3)
 	}
 	p.expression = strings.Join([]string{minutes, hours, days, "*", weekdays}, " ")
 	return p
 }
 
-// nightly and others that have to be right whatever chance brings.
-var oraclePlains = []plain{
+// commonRefSchedules are always tested, in addition to the random ones.
+var commonRefSchedules = []refSchedule{
 	{minutes: 1 << 30, hours: 1 << 2, expression: "30 2 * * *"},
 	{minutes: 1, hours: 1, expression: "0 0 * * *"},
 	{minutes: 1, hours: 1 << 3, weekdays: 1, expression: "0 3 * * 0"},
@@ -93,27 +91,27 @@ var oraclePlains = []plain{
 	{minutes: 1 << 30, hours: 0x555555, elapsed: true, expression: "30 */2 * * *"},
 }
 
-// walk lists the firings of schedules by looking at the clock on the wall each
-// minute. It knows nothing of offsets and changes beyond what the wall shows.
-func walk(zone *time.Location, from, to time.Time, plains []plain, found func(schedule int, f Firing)) {
-	var day time.Time // of today's schedules
+// walk finds the occurrences of the schedules by reading the wall clock every minute,
+// without any other knowledge of offsets or transitions.
+func walk(zone *time.Location, from, to time.Time, refs []refSchedule, found func(schedule int, f Occurrence)) {
+	var day time.Time // the day that today was computed for
 	var today []bool
-	covered := func(wall int64) []bool { // wall: minutes since 1970, as shown
+	covered := func(wall int64) []bool { // wall is in wall-clock minutes since 1970
 		if d := time.Unix(wall*60, 0).UTC().Truncate(24 * time.Hour); !d.Equal(day) || today == nil {
-			day, today = d, make([]bool, len(plains))
-			for i, p := range plains {
-				today[i] = p.covers(d)
+			day, today = d, make([]bool, len(refs))
+			for i, p := range refs {
+				today[i] = p.matchesDay(d)
 			}
 		}
 		return today
 	}
-	shown := func(t time.Time) int64 {
+	wallMinute := func(t time.Time) int64 {
 		_, offset := t.Zone()
 		return (t.Unix() + int64(offset)) / 60
 	}
 	latest := int64(-1)
 	for t := from.Add(-4 * time.Hour).In(zone); !t.After(to); t = t.Add(time.Minute) {
-		wall := shown(t)
+		wall := wallMinute(t)
 		if latest < 0 {
 			latest = wall - 1
 		}
@@ -122,26 +120,26 @@ func walk(zone *time.Location, from, to time.Time, plains []plain, found func(sc
 			continue
 		}
 		for i, ok := range covered(wall) {
-			if ok && plains[i].elapsed && plains[i].means(int(wall%1440)) {
-				found(i, Firing{t, t.Format("2006-01-02T15:04:05Z07:00")})
+			if ok && refs[i].elapsed && refs[i].matchesMinute(int(wall%1440)) {
+				found(i, Occurrence{t, t.Format("2006-01-02T15:04:05Z07:00")})
 			}
 		}
 		keys := make(map[int]string)
 		for ; latest < wall; latest++ {
 			for i, ok := range covered(latest + 1) {
-				if ok && !plains[i].elapsed && plains[i].means(int((latest+1)%1440)) {
+				if ok && !refs[i].elapsed && refs[i].matchesMinute(int((latest+1)%1440)) {
 					keys[i] = time.Unix((latest+1)*60, 0).UTC().Format("2006-01-02T15:04")
 				}
 			}
 		}
 		for i, key := range keys {
-			found(i, Firing{t, key})
+			found(i, Occurrence{t, key})
 		}
 	}
 }
 
-// Next agrees with a walk over the minutes. In the usual run that is a year
-// and ten days, in another year for each zone; in the nightly run it is twelve years.
+// Next agrees with a minute-by-minute search. Each zone is checked for a different year
+// and ten days, or for twelve years in the nightly test run.
 func TestOracle(t *testing.T) {
 	for n, name := range oracleZones {
 		t.Run(name, func(t *testing.T) {
@@ -153,14 +151,14 @@ func TestOracle(t *testing.T) {
 	}
 }
 
-// At the end of 2011 Apia left out a day.
-func TestOracleDayLeftOut(t *testing.T) {
+// Apia skipped a day at the end of 2011.
+func TestOracleSkippedDay(t *testing.T) {
 	checkOracle(t, "Pacific/Apia", 20, time.Date(2011, 12, 20, 0, 0, 0, 0, time.UTC), time.Date(2012, 1, 10, 0, 0, 0, 0, time.UTC))
 }
 
-// Beyond the years that a zone's file lists its changes follow from a rule,
-// and Go's bounds of an offset are wrong on the last day of a leap year.
-func TestOracleByRule(t *testing.T) {
+// Beyond the years listed in a zone file, transitions follow a rule, and time.ZoneBounds
+// is wrong on the last day of a leap year.
+func TestOracleFutureYears(t *testing.T) {
 	for _, name := range oracleZones {
 		checkOracle(t, name, 5, time.Date(2040, 12, 10, 0, 0, 0, 0, time.UTC), time.Date(2041, 1, 10, 0, 0, 0, 0, time.UTC))
 		checkOracle(t, name, 5, time.Date(2048, 2, 25, 0, 0, 0, 0, time.UTC), time.Date(2048, 4, 10, 0, 0, 0, 0, time.UTC))
@@ -174,38 +172,38 @@ func checkOracle(t *testing.T, name string, random int, from, to time.Time) {
 		t.Fatal(err)
 	}
 	r := rand.New(rand.NewPCG(uint64(from.Year()), uint64(len(name))))
-	plains := append([]plain(nil), oraclePlains...)
+	refs := append([]refSchedule(nil), commonRefSchedules...)
 	for range random {
-		plains = append(plains, randomPlain(r))
+		refs = append(refs, randomRefSchedule(r))
 	}
-	schedules, moments := make([]Schedule, len(plains)), make([]time.Time, len(plains))
-	for i, p := range plains {
+	schedules, cursors := make([]Schedule, len(refs)), make([]time.Time, len(refs))
+	for i, p := range refs {
 		if schedules[i], err = Parse(p.expression, name); err != nil {
 			t.Fatal(err)
 		}
-		moments[i] = from.Add(-1)
+		cursors[i] = from.Add(-1)
 	}
 	count := 0
-	walk(zone, from, to, plains, func(i int, want Firing) {
+	walk(zone, from, to, refs, func(i int, want Occurrence) {
 		count++
-		got, ok := schedules[i].Next(moments[i])
+		got, ok := schedules[i].Next(cursors[i])
 		if !ok || !got.At.Equal(want.At) || got.Key != want.Key {
-			t.Fatalf("%s: after %v comes %v, the wall says %v", schedules[i], moments[i].In(zone), got, want)
+			t.Fatalf("%s: Next(%v) = %v, want %v", schedules[i], cursors[i].In(zone), got, want)
 		}
-		// From any moment between, and so in the second pass of an hour too,
-		// the same one comes next.
-		between := moments[i].Add(time.Duration(r.Int64N(int64(got.At.Sub(moments[i])))))
-		if again, _ := schedules[i].Next(between); again != got {
-			t.Fatalf("%s: after %v comes %v, after %v %v", schedules[i], moments[i].In(zone), got, between.In(zone), again)
+		// Any earlier time gives the same result, also in the second pass of a repeated
+		// hour.
+		between := cursors[i].Add(time.Duration(r.Int64N(int64(got.At.Sub(cursors[i])))))
+		if repeated, _ := schedules[i].Next(between); repeated != got {
+			t.Fatalf("%s: Next(%v) = %v, but Next(%v) = %v", schedules[i], cursors[i].In(zone), got, between.In(zone), repeated)
 		}
-		moments[i] = got.At
+		cursors[i] = got.At
 	})
 	for i, s := range schedules {
-		if got, ok := s.Next(moments[i]); !ok || !got.At.After(to) {
-			t.Errorf("%s: after %v comes %v, the wall says nothing", s, moments[i].In(zone), got)
+		if got, ok := s.Next(cursors[i]); !ok || !got.At.After(to) {
+			t.Errorf("%s: Next(%v) = %v, want none in the period", s, cursors[i].In(zone), got)
 		}
 	}
 	if count < 1000 {
-		t.Errorf("only %d firings", count)
+		t.Errorf("only %d occurrences", count)
 	}
 }

@@ -2,81 +2,82 @@ package schedule
 
 import "time"
 
-// rule finds firings in a zone.
+// rule computes the occurrences of a schedule.
 type rule interface {
-	// next gives the first firing after a moment; false where there is none.
-	next(after time.Time, zone *time.Location) (Firing, bool)
-	// repeats says whether the rule runs on elapsed time: what the clocks
-	// show twice, it does twice.
+	// next returns the first occurrence after the given time, if there is one.
+	next(after time.Time, zone *time.Location) (Occurrence, bool)
+	// repeats reports whether the rule runs on elapsed time, and so runs again when the
+	// clock repeats a time.
 	repeats() bool
 }
 
-// The keys of firings: a written time, and a time that needs its offset to be
-// told from the same one an hour later.
+// Layouts of occurrence keys. Elapsed-time keys need the offset to distinguish the two
+// passes of a repeated hour.
 const (
-	writtenKey = "2006-01-02T15:04"
-	elapsedKey = time.RFC3339
+	nominalKeyLayout = "2006-01-02T15:04"
+	elapsedKeyLayout = time.RFC3339
 )
 
-// fixedHours runs once for each written time.
+// fixedHours runs once per nominal wall-clock time.
 type fixedHours struct{ calendar }
 
 func (fixedHours) repeats() bool { return false }
 
-// next looks for written times that the clocks have not yet reached. Those
-// that one gap swallows come together, at its end, and make one firing: that
-// of the last of them.
-func (r fixedHours) next(after time.Time, zone *time.Location) (Firing, bool) {
-	written := r.after(latestShown(after, zone))
-	if written.IsZero() {
-		return Firing{}, false
+// next finds the first nominal time that the clock has not reached yet. All times within
+// a gap are merged into one occurrence at its end, keyed by the last of them.
+func (r fixedHours) next(after time.Time, zone *time.Location) (Occurrence, bool) {
+	nominal := r.after(maxWallClock(after, zone))
+	if nominal.IsZero() {
+		return Occurrence{}, false
 	}
-	at := momentOf(written, zone)
-	written = r.last(written, wallOf(at, zone))
-	return Firing{At: at, Key: written.Format(writtenKey)}, true
+	at := firstInstant(nominal, zone)
+	nominal = r.last(nominal, wallClock(at, zone))
+	return Occurrence{At: at, Key: nominal.Format(nominalKeyLayout)}, true
 }
 
-// everyHour runs at each moment at which the clocks show a written time.
+// everyHour runs whenever the clock shows a matching time.
 type everyHour struct{ calendar }
 
 func (everyHour) repeats() bool { return true }
 
-// next goes from one offset of the zone to the next: between two changes the
-// wall clock runs like any other.
-func (r everyHour) next(after time.Time, zone *time.Location) (Firing, bool) {
+// next searches one UTC offset period at a time, since the wall clock is linear within
+// each.
+func (r everyHour) next(after time.Time, zone *time.Location) (Occurrence, bool) {
 	for from := after.In(zone); ; {
 		offset, until := offsetAt(from, zone)
-		written := r.after(wallOf(from, zone))
-		if written.IsZero() {
-			return Firing{}, false
+		nominal := r.after(wallClock(from, zone))
+		if nominal.IsZero() {
+			return Occurrence{}, false
 		}
-		at := written.Add(-offset).In(zone)
+		at := nominal.Add(-offset).In(zone)
 		if until.IsZero() || at.Before(until) {
-			return elapsed(at), true
+			return elapsedOccurrence(at), true
 		}
-		// The minute that begins with the new offset counts too.
-		if first := wallOf(until, zone); r.after(first.Add(-1)).Equal(first) {
-			return elapsed(until), true
+		// The first minute of the new offset may match too.
+		if first := wallClock(until, zone); r.after(first.Add(-1)).Equal(first) {
+			return elapsedOccurrence(until), true
 		}
 		from = until
 	}
 }
 
-// every runs at the multiples of a distance since 1970-01-01 00:00 UTC, so
-// that all agents mean the same moments, and the same ones after a restart.
-type every struct{ distance time.Duration } // whole seconds, a minute or more
+// fixedInterval runs at multiples of an interval since the Unix epoch, so that all agents
+// agree on the times, also after a restart.
+type fixedInterval struct{ interval time.Duration } // whole seconds, a minute or more
 
-func (every) repeats() bool { return true }
+func (fixedInterval) repeats() bool { return true }
 
-func (r every) next(after time.Time, zone *time.Location) (Firing, bool) {
-	distance := int64(r.distance / time.Second)
+func (r fixedInterval) next(after time.Time, zone *time.Location) (Occurrence, bool) {
+	interval := int64(r.interval / time.Second)
 	seconds := after.Unix()
-	past := seconds % distance
-	if past < 0 {
-		past += distance
+	remainder := seconds % interval
+	if remainder < 0 {
+		remainder += interval
 	}
-	return elapsed(time.Unix(seconds-past+distance, 0).In(zone)), true
+	return elapsedOccurrence(time.Unix(seconds-remainder+interval, 0).In(zone)), true
 }
 
-// elapsed is a firing whose key tells the two passes of an hour apart.
-func elapsed(at time.Time) Firing { return Firing{At: at, Key: at.Format(elapsedKey)} }
+// elapsedOccurrence returns an occurrence whose key includes the UTC offset.
+func elapsedOccurrence(at time.Time) Occurrence {
+	return Occurrence{At: at, Key: at.Format(elapsedKeyLayout)}
+}

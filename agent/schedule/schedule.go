@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	_ "time/tzdata" // case 70: an image without zone data must not mean UTC
+	_ "time/tzdata" // the host or container image may have no zone database
 )
 
-// Schedule is a checked cron expression in a time zone. The zero Schedule
-// never fires.
+// Schedule is a validated cron expression in a time zone. The zero Schedule has no
+// occurrences.
 type Schedule struct {
 	expression string
 	zone       *time.Location
@@ -16,18 +16,16 @@ type Schedule struct {
 	warning    string
 }
 
-// shortest is the least distance of two runs that @every may ask for. A
-// crontab field can't ask for less either.
-const shortest = time.Minute
+// minInterval is the shortest interval for @every, the same as cron's resolution.
+const minInterval = time.Minute
 
-// Parse reads a cron expression of five fields (minute, hour, day of month,
-// month, day of week), one of @hourly, @daily, @midnight, @weekly, @monthly,
-// @yearly, @annually, or "@every 90m", which runs at multiples of 90 minutes
-// since 1970-01-01 00:00 UTC. The zone is an Area/City name of the time zone
-// database, or UTC; the machine's own zone is not accepted, since a policy
-// means the same everywhere.
+// Parse parses a five-field cron expression (minute, hour, day of month, month, day of
+// week), one of @hourly, @daily, @midnight, @weekly, @monthly, @yearly and @annually, or
+// an interval such as "@every 90m", which runs at multiples of 90 minutes since
+// 1970-01-01 00:00 UTC.
 //
-// The error names the field that is wrong and is fit to stand beside it.
+// timezone is UTC or an Area/City name from the time zone database. The local zone is not
+// accepted, so that a policy means the same on every host.
 func Parse(expression, timezone string) (Schedule, error) {
 	zone, err := parseZone(timezone)
 	if err != nil {
@@ -39,7 +37,7 @@ func Parse(expression, timezone string) (Schedule, error) {
 	case expression == "":
 		return Schedule{}, fmt.Errorf("the cron expression is empty")
 	case strings.Contains(strings.ToUpper(expression), "TZ="):
-		return Schedule{}, fmt.Errorf("the time zone is not part of the cron expression: write timezone = %q", "Area/City")
+		return Schedule{}, fmt.Errorf("the cron expression must not contain a time zone: use timezone = %q", "Area/City")
 	case strings.HasPrefix(expression, "@every"):
 		s.rule, err = parseEvery(expression)
 	default:
@@ -51,7 +49,7 @@ func Parse(expression, timezone string) (Schedule, error) {
 	return s, nil
 }
 
-// String gives the expression and the zone: "0 2 * * * Europe/Berlin".
+// String returns the expression and the zone: "0 2 * * * Europe/Berlin".
 func (s Schedule) String() string {
 	if s.rule == nil {
 		return "never"
@@ -59,36 +57,35 @@ func (s Schedule) String() string {
 	return s.expression + " " + s.zone.String()
 }
 
-// Warning says where the expression is valid but may not mean what it seems
-// to; empty where there is no doubt.
+// Warning returns a warning if the expression is valid but easy to misread, or "".
 func (s Schedule) Warning() string { return s.warning }
 
-// parseZone refuses "" and "Local", which time.LoadLocation takes for UTC and
-// for the zone of the machine.
+// parseZone rejects "" and "Local", which time.LoadLocation treats as UTC and the host's
+// zone.
 func parseZone(name string) (*time.Location, error) {
 	if name == "" || name == "Local" {
-		return nil, fmt.Errorf("time zone %q is not a zone: write Area/City, such as Europe/Berlin, or UTC", name)
+		return nil, fmt.Errorf("invalid time zone %q: use UTC or Area/City, such as Europe/Berlin", name)
 	}
 	zone, err := time.LoadLocation(name)
 	if err != nil {
-		return nil, fmt.Errorf("time zone %q is not known: %w", name, err)
+		return nil, fmt.Errorf("unknown time zone %q: %w", name, err)
 	}
 	return zone, nil
 }
 
-// parseEvery reads "@every 90m". The library takes negative and zero
-// distances and fires every second for them.
+// parseEvery parses "@every 90m". The library would accept zero and negative intervals
+// and run them every second.
 func parseEvery(expression string) (rule, error) {
 	text := strings.TrimSpace(strings.TrimPrefix(expression, "@every"))
-	distance, err := time.ParseDuration(text)
+	interval, err := time.ParseDuration(text)
 	if err != nil {
 		return nil, fmt.Errorf("@every %q: %w", text, err)
 	}
-	if distance < shortest {
-		return nil, fmt.Errorf("@every %s: at least %s must lie between two runs", text, shortest)
+	if interval < minInterval {
+		return nil, fmt.Errorf("@every %s: the interval must be at least %s", text, minInterval)
 	}
-	if distance%time.Second != 0 {
-		return nil, fmt.Errorf("@every %s: fractions of a second are not kept", text)
+	if interval%time.Second != 0 {
+		return nil, fmt.Errorf("@every %s: fractions of a second are not supported", text)
 	}
-	return every{distance}, nil
+	return fixedInterval{interval}, nil
 }

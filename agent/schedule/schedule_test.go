@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// at is a Wednesday.
-var at = time.Date(2026, 5, 27, 1, 0, 0, 0, time.UTC)
+// testStart is a Wednesday.
+var testStart = time.Date(2026, 5, 27, 1, 0, 0, 0, time.UTC)
 
 func TestParseNext(t *testing.T) {
 	tests := []struct{ expression, zone, next string }{
@@ -21,8 +21,8 @@ func TestParseNext(t *testing.T) {
 		{"0 3 * * FRI-SUN", "UTC", "2026-05-29T03:00:00Z"},
 		{"0 3 * * 5-7", "UTC", "2026-05-29T03:00:00Z"},
 		{"0 3 * jun ?", "UTC", "2026-06-01T03:00:00Z"},
-		{"0 0 29 2 *", "UTC", "2028-02-29T00:00:00Z"}, // case 65: valid
-		{"0 0 30 2 1", "UTC", "2027-02-01T00:00:00Z"}, // a Monday in February always comes
+		{"0 0 29 2 *", "UTC", "2028-02-29T00:00:00Z"}, // valid in leap years
+		{"0 0 30 2 1", "UTC", "2027-02-01T00:00:00Z"}, // Mondays in February still match
 		{"@daily", "UTC", "2026-05-28T00:00:00Z"},
 		{"@weekly", "UTC", "2026-05-31T00:00:00Z"},
 		{"@every 90m", "UTC", "2026-05-27T01:30:00Z"}, // 16 a day since 1970
@@ -33,17 +33,17 @@ func TestParseNext(t *testing.T) {
 			t.Errorf("Parse(%q, %q): %v", test.expression, test.zone, err)
 			continue
 		}
-		if f, ok := s.Next(at); !ok || f.At.Format(time.RFC3339) != test.next {
+		if f, ok := s.Next(testStart); !ok || f.At.Format(time.RFC3339) != test.next {
 			t.Errorf("%s: next run %v, want %s", s, f, test.next)
 		}
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParseErrors(t *testing.T) {
 	tests := []struct{ expression, zone, want string }{
 		{"", "UTC", "empty"},
 		{" ", "UTC", "empty"},
-		{"TZ=UTC", "UTC", "timezone ="}, // case 66: these four panic in the library
+		{"TZ=UTC", "UTC", "timezone ="}, // these four make the library panic
 		{"CRON_TZ=Europe/Berlin", "UTC", "timezone ="},
 		{"TZ=", "UTC", "timezone ="},
 		{"TZ=0", "UTC", "timezone ="},
@@ -54,36 +54,36 @@ func TestParseRefuses(t *testing.T) {
 		{"@every 90.5s", "UTC", "fractions"},
 		{"@every", "UTC", "invalid duration"},
 		{"@every 1d", "UTC", "unknown unit"},
-		{"@reboot", "UTC", "not known"},
-		{"0 0 30 2 *", "UTC", "day of month 30 never comes in month 2"}, // case 65
-		{"0 0 31 4 *", "UTC", "day of month 31 never comes in month 4"},
-		{"0 0 31 4,6,9,11 *", "UTC", "never comes"},
+		{"@reboot", "UTC", "unknown macro"},
+		{"0 0 30 2 *", "UTC", "day of month 30 never occurs in month 2"},
+		{"0 0 31 4 *", "UTC", "day of month 31 never occurs in month 4"},
+		{"0 0 31 4,6,9,11 *", "UTC", "never occurs"},
 		{"*/90 * * * *", "UTC", "step 90 does not fit between 0 and 59"},
 		{"*/60 * * * *", "UTC", "step 60 does not fit"},
 		{"10-20/15 * * * *", "UTC", "step 15 does not fit"},
 		{"*/0 * * * *", "UTC", "step 0 does not fit"},
 		{"*/-1 * * * *", "UTC", "not a whole number"},
 		{"0/ * * * *", "UTC", "not a whole number"},
-		{"0 2 * *", "UTC", "this has 4"},
-		{"0 0 2 * * *", "UTC", "this has 6"},
+		{"0 2 * *", "UTC", "got 4"},
+		{"0 0 2 * * *", "UTC", "got 6"},
 		{"60 2 * * *", "UTC", `minute "60": 60 is not between 0 and 59`},
 		{"0 24 * * *", "UTC", "hour"},
 		{"0 0 0 * *", "UTC", "day of month"},
 		{"0 0 * 13 *", "UTC", "month"},
 		{"0 0 * * 8", "UTC", "8 is not between 0 and 7"},
-		{"0 20-4 * * *", "UTC", "runs backwards"},
+		{"0 20-4 * * *", "UTC", "is reversed"},
 		{"1,,2 * * * *", "UTC", "not a number"},
 		{", * * * *", "UTC", "not a number"},
 		{"+5 * * * *", "UTC", "not a number"},
 		{"? * * * *", "UTC", "not a number"},
-		{"0 0 L * *", "UTC", "other programs"},
-		{"0 0 * * 5#3", "UTC", "other programs"},
-		{"H H * * *", "UTC", "other programs"},
+		{"0 0 L * *", "UTC", "not supported"},
+		{"0 0 * * 5#3", "UTC", "not supported"},
+		{"H H * * *", "UTC", "not supported"},
 		{"0 0 99999999999999999999 * *", "UTC", "not a number"},
-		{"0 2 * * *", "", "not a zone"},
-		{"0 2 * * *", "Local", "not a zone"},
-		{"0 2 * * *", "Europe/Berlni", "not known"},
-		{"0 2 * * *", "../../etc/passwd", "not known"},
+		{"0 2 * * *", "", "invalid time zone"},
+		{"0 2 * * *", "Local", "invalid time zone"},
+		{"0 2 * * *", "Europe/Berlni", "unknown time zone"},
+		{"0 2 * * *", "../../etc/passwd", "unknown time zone"},
 	}
 	for _, test := range tests {
 		s, err := Parse(test.expression, test.zone)
@@ -96,7 +96,7 @@ func TestParseRefuses(t *testing.T) {
 func TestWarning(t *testing.T) {
 	for expression, warns := range map[string]bool{
 		"0 3 13 * 5":  true,
-		"0 3 */2 * 5": true, // the library takes */2 for a restriction
+		"0 3 */2 * 5": true, // the library treats */2 as a restriction
 		"0 3 13 * *":  false,
 		"0 3 * * 5":   false,
 		"0 3 13 * ?":  false,
@@ -124,22 +124,22 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if again, err := Parse(s.expression, zone); err != nil || again.String() != s.String() {
-			t.Errorf("%q is not read again as itself: %v, %v", s, again, err)
+		if repeated, err := Parse(s.expression, zone); err != nil || repeated.String() != s.String() {
+			t.Errorf("%q does not round-trip: %v, %v", s, repeated, err)
 		}
-		moment := time.Unix(second, 0)
+		after := time.Unix(second, 0)
 		for range 3 {
-			f, ok := s.Next(moment)
+			f, ok := s.Next(after)
 			if !ok {
-				if moment.Year() <= lastYear {
-					t.Errorf("Parse(%q, %q) was accepted, but nothing comes after %v", expression, zone, moment)
+				if after.Year() <= lastYear {
+					t.Errorf("Parse(%q, %q) succeeded, but there is no occurrence after %v", expression, zone, after)
 				}
 				return
 			}
-			if !f.At.After(moment) {
-				t.Fatalf("Parse(%q, %q): after %v comes %v", expression, zone, moment, f)
+			if !f.At.After(after) {
+				t.Fatalf("Parse(%q, %q): Next(%v) = %v", expression, zone, after, f)
 			}
-			moment = f.At
+			after = f.At
 		}
 	})
 }

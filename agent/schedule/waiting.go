@@ -2,87 +2,87 @@ package schedule
 
 import "time"
 
-// slack is how late a firing may start and still be on time: the clock is
-// read at least every [tick].
-const slack = 2 * tick
+// lateTolerance is how late a run may start and still count as on time. It allows for
+// [pollInterval].
+const lateTolerance = 2 * pollInterval
 
-// listed is how many missed firings are reported one by one.
-const listed = 1000
+// maxListed is the maximum number of missed occurrences that are reported individually.
+const maxListed = 1000
 
-// waiting is an entry in the loop.
-type waiting struct {
+// entryState is the state of an entry in the loop.
+type entryState struct {
 	Entry
-	handled time.Time // At of the last firing that was dealt with, or a moment before the first
-	next    *Due      // the one to wait for; nil: none ever comes
-	past    memory
+	handled time.Time // occurrences up to this time have been handled
+	next    *Due      // the next run, or nil if there is none
+	history runHistory
 	running bool
-	queued  *Due // starts when the run has ended
+	queued  *Due // starts when the current run ends
 }
 
-// newWaiting gives an entry its place in time. Without a last firing nothing
-// before now was missed; one that only waits for its jitter still starts.
-func newWaiting(e Entry, now time.Time) *waiting {
-	w := &waiting{Entry: e, handled: e.Last}
+// newEntryState initializes an entry. If Last is zero, nothing before now counts as
+// missed, but a run whose jitter has not yet elapsed still starts.
+func newEntryState(e Entry, now time.Time) *entryState {
+	state := &entryState{Entry: e, handled: e.Last}
 	switch {
 	case e.Last.IsZero():
-		w.handled = now.Add(-e.Jitter)
-		w.look()
-		for w.next != nil && w.next.Start.Before(now) {
-			w.handled = w.next.Firing.At
-			w.look()
+		state.handled = now.Add(-e.Jitter)
+		state.findNext()
+		for state.next != nil && state.next.Start.Before(now) {
+			state.handled = state.next.Firing.At
+			state.findNext()
 		}
-	case e.Last.After(now): // the clock was set back while nothing was running
-		w.handled = now
+	case e.Last.After(now): // the clock was set back while the agent was stopped
+		state.handled = now
 	}
-	w.look()
-	return w
+	state.findNext()
+	return state
 }
 
-// setBack lets the hours come again that the clock was set back by.
-func (w *waiting) setBack(now time.Time) {
-	if w.handled.After(now) {
-		w.handled = now
+// rewind handles a clock that was set back to now.
+func (state *entryState) rewind(now time.Time) {
+	if state.handled.After(now) {
+		state.handled = now
 	}
-	w.look()
+	state.findNext()
 }
 
-// look finds the firing to wait for.
-func (w *waiting) look() {
-	w.next = nil
+// findNext updates next.
+func (state *entryState) findNext() {
+	state.next = nil
 	for {
-		f, ok := w.Schedule.Next(w.handled)
+		f, ok := state.Schedule.Next(state.handled)
 		if !ok {
 			return
 		}
-		if again, ok := w.past.again(f, w.repeats()); ok {
-			due := w.due(again)
-			w.next = &due
+		if repeated, ok := state.history.resolve(f, state.repeats()); ok {
+			due := state.withJitter(repeated)
+			state.next = &due
 			return
 		}
-		w.handled = f.At
+		state.handled = f.At
 	}
 }
 
-func (w *waiting) repeats() bool { return w.Schedule.rule.repeats() }
+func (state *entryState) repeats() bool { return state.Schedule.rule.repeats() }
 
-// take gives the firings that are due, oldest first, and goes on to the next
-// one. The last that is past may still wait for its jitter.
-func (w *waiting) take(now time.Time) (due []Due, more bool) {
-	if w.next == nil || w.next.Start.After(now) {
+// takeDue returns the runs that are due, oldest first, and advances past them. A past
+// occurrence whose jitter has not yet elapsed is not due.
+func (state *entryState) takeDue(now time.Time) (due []Due, more bool) {
+	if state.next == nil || state.next.Start.After(now) {
 		return nil, false
 	}
-	missed, more := w.Schedule.Missed(w.handled, now, listed)
+	missed, more := state.Schedule.Missed(state.handled, now, maxListed)
 	for _, f := range missed {
-		again, ok := w.past.again(f, w.repeats())
+		repeated, ok := state.history.resolve(f, state.repeats())
 		if ok {
-			d := w.due(again)
+			d := state.withJitter(repeated)
 			if d.Start.After(now) {
 				break
 			}
 			due = append(due, d)
 		}
-		w.handled = f.At
+		state.handled = f.At
 	}
-	w.look()
+	state.findNext()
 	return due, more
 }

@@ -2,41 +2,39 @@ package schedule
 
 import "time"
 
-// A wall-clock time is kept here as if it were UTC: a date and a time of day
-// that may not exist in a zone, or exist twice.
+// In this package a wall-clock time is represented as a time in UTC. In a real zone it
+// may not exist, or exist twice.
 
-// farthest is more than two wall clocks of one zone ever lie apart: the widest
-// offsets of the time zone database are a day from each other (places that
-// changed sides of the date line).
-const farthest = 48 * time.Hour
+// maxOffsetChange exceeds the largest difference between two offsets of one zone, which
+// is a day for places that moved across the date line.
+const maxOffsetChange = 48 * time.Hour
 
-// offsetAt gives what a zone adds to UTC at t, and until when it surely does
-// so; zero: for ever.
+// offsetAt returns the zone's UTC offset at t and a time until which it is certain not to
+// change. A zero until means that it never changes.
 func offsetAt(t time.Time, zone *time.Location) (offset time.Duration, until time.Time) {
 	t = t.In(zone)
 	_, seconds := t.Zone()
 	_, until = t.ZoneBounds()
 	if !until.IsZero() && !until.After(t) {
-		// Where a zone goes by a rule for all years, the bounds end 365 days
-		// into the year: on the last day of a leap year that is past, and who
-		// goes on from there never gets away (seen with Go 1.26). No rule
-		// changes a clock on that day.
+		// For years covered by a recurring rule, ZoneBounds ends 365 days into the year
+		// (seen with Go 1.26). On the last day of a leap year that is in the past, and
+		// callers would loop forever. No rule changes the clock on that day.
 		until = t.UTC().Truncate(24 * time.Hour).Add(24 * time.Hour).In(zone)
 	}
 	return time.Duration(seconds) * time.Second, until
 }
 
-// wallOf gives what the clocks of a zone show at t.
-func wallOf(t time.Time, zone *time.Location) time.Time {
+// wallClock returns the wall-clock time in zone at t.
+func wallClock(t time.Time, zone *time.Location) time.Time {
 	_, seconds := t.In(zone).Zone()
 	return t.UTC().Add(time.Duration(seconds) * time.Second)
 }
 
-// momentOf gives the first moment at which the clocks of a zone show wall, or
-// something later for the first time: the end of the gap that wall lies in,
-// and the first pass of a doubled hour. time.Date promises neither.
-func momentOf(wall time.Time, zone *time.Location) time.Time {
-	from := wall.Add(-farthest).In(zone)
+// firstInstant returns the first instant at which the clock in zone shows wall or later.
+// That is the end of the gap for a skipped time and the first pass for a repeated one.
+// time.Date guarantees neither.
+func firstInstant(wall time.Time, zone *time.Location) time.Time {
+	from := wall.Add(-maxOffsetChange).In(zone)
 	for {
 		offset, until := offsetAt(from, zone)
 		at := wall.Add(-offset).In(zone)
@@ -50,17 +48,17 @@ func momentOf(wall time.Time, zone *time.Location) time.Time {
 	}
 }
 
-// latestShown gives the latest that the clocks of a zone have shown up to t.
-// It is later than what they show at t while a doubled hour passes again.
-func latestShown(t time.Time, zone *time.Location) time.Time {
-	latest := wallOf(t, zone)
+// maxWallClock returns the latest wall-clock time that zone has reached by t. During the
+// second pass of a repeated hour it is later than the current one.
+func maxWallClock(t time.Time, zone *time.Location) time.Time {
+	latest := wallClock(t, zone)
 	for at := t.In(zone); ; {
 		start, _ := at.ZoneBounds()
-		if start.IsZero() || t.Sub(start) > farthest {
+		if start.IsZero() || t.Sub(start) > maxOffsetChange {
 			return latest
 		}
 		at = start.Add(-1)
-		if shown := wallOf(at, zone); shown.After(latest) {
+		if shown := wallClock(at, zone); shown.After(latest) {
 			latest = shown
 		}
 	}

@@ -162,9 +162,9 @@ func TestAgentStays(t *testing.T) {
 	if at, err := time.Parse(time.RFC3339, next); err != nil || at.Before(earliest) || at.After(latest) {
 		t.Errorf("next run at %q, %v", next, err)
 	}
-	s.until(t, "agent starts")
-	record := s.until(t, "run ended", "run failed")
-	for key, want := range map[string]string{"msg": "run ended", "policy": "nightly", "target": "ORDERS", "task": "receivers", "plugin": "journal", "mode": "plan", "outcome": "planned"} {
+	s.until(t, "agent started")
+	record := s.until(t, "run completed", "run failed")
+	for key, want := range map[string]string{"msg": "run completed", "policy": "nightly", "target": "ORDERS", "task": "receivers", "plugin": "journal", "mode": "plan", "outcome": "planned"} {
 		if record[key] != want {
 			t.Errorf("%s=%v, want %s", key, record[key], want)
 		}
@@ -191,8 +191,8 @@ func TestTwoAgentsStay(t *testing.T) {
 	home := agentHome(t)
 	both := startAgents(t, home, 2)
 	count := map[any]int{}
-	read := func() { count[both[0].until(t, "agent starts", "run ended", "agent stopped")["msg"]]++ }
-	for count["agent starts"] < 2 || count["run ended"] == 0 {
+	read := func() { count[both[0].until(t, "agent started", "run completed", "agent stopped")["msg"]]++ }
+	for count["agent started"] < 2 || count["run completed"] == 0 {
 		read()
 	}
 	for _, s := range both {
@@ -208,7 +208,7 @@ func TestTwoAgentsStay(t *testing.T) {
 			t.Errorf("exit after SIGTERM: %v", err)
 		}
 	}
-	if n := count["run ended"]; n != 1 {
+	if n := count["run completed"]; n != 1 {
 		t.Errorf("%d of two agents made up the missed run", n)
 	}
 	book, err := ledger.OpenReadOnly(context.Background(), filepath.Join(home, "state", service.LedgerDirName), ledger.Options{})

@@ -142,7 +142,7 @@ func TestAgentAndApplyAtOnce(t *testing.T) {
 	k.work()
 	agent := k.stay("--policy", "nightly")
 	hand := k.start(k.apply("--format", "json")...)
-	record := agent.until(t, "run ended", "run failed", "run left to others")
+	record := agent.until(t, "run completed", "run failed", "run skipped: locked by another agent")
 	outcome, said := k.ended(hand)
 	t.Logf("agent: %v, by hand: %s %s", record, outcome, said)
 	agent.end(t)
