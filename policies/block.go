@@ -9,203 +9,203 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// block reads one block. Each getter names an argument that is known; finish
-// complains of what was left over.
+// block reads one HCL block. Each getter records its argument as known; finish reports
+// the rest as unknown.
 type block struct {
-	kind   string // "task", "schedule", ... for messages
-	labels []string
-	at     Place // its header
-	body   *hclsyntax.Body
-	source *source
-	ds     *Diagnostics
-	known  []string // arguments asked for
-	kinds  []string // blocks asked for
+	kind        string // "task", "schedule", ... for messages
+	labels      []string
+	at          Place // position of the header
+	body        *hclsyntax.Body
+	source      *source
+	ds          *Diagnostics
+	knownArgs   []string // argument names requested so far
+	knownBlocks []string // block types requested so far
 }
 
-// open reads the header of a block. Where the labels don't have the given
-// roles it complains and gives nil.
-func open(s *source, b *hclsyntax.Block, ds *Diagnostics, roles ...string) *block {
+// openBlock starts reading b, which must have one label for each of labelNames. Otherwise
+// it reports an error and returns nil.
+func openBlock(s *source, b *hclsyntax.Block, ds *Diagnostics, labelNames ...string) *block {
 	header := b.TypeRange
 	if len(b.LabelRanges) > 0 {
 		header.End = b.LabelRanges[len(b.LabelRanges)-1].End
 	}
-	opened := &block{kind: b.Type, labels: b.Labels, at: s.place(header), body: b.Body, source: s, ds: ds}
-	if len(b.Labels) == len(roles) {
+	opened := &block{kind: b.Type, labels: b.Labels, at: s.pos(header), body: b.Body, source: s, ds: ds}
+	if len(b.Labels) == len(labelNames) {
 		return opened
 	}
-	if len(roles) == 0 {
-		ds.add(opened.at, "a label too many", "%s has no name", b.Type)
+	if len(labelNames) == 0 {
+		ds.add(opened.at, "unexpected label", "%s takes no label", b.Type)
 	} else {
-		ds.add(opened.at, "wrong number of names", "write %s \"%s\" { ... }", b.Type, strings.Join(roles, `" "`))
+		ds.add(opened.at, "wrong number of labels", "write %s \"%s\" { ... }", b.Type, strings.Join(labelNames, `" "`))
 	}
 	return nil
 }
 
-// label gives the place of a label.
-func (b *block) label(raw *hclsyntax.Block, i int) Place { return b.source.place(raw.LabelRanges[i]) }
+func (b *block) labelPos(raw *hclsyntax.Block, i int) Place {
+	return b.source.pos(raw.LabelRanges[i])
+}
 
-// argument reads an argument of one kind. It is false where the argument is
-// not written or is not of that kind, of which it complains.
+// argument reads an argument of the given kind. It returns false if the argument is
+// absent or, after reporting an error, if it has another kind.
 func (b *block) argument(name string, want valueKind) (value, bool) {
-	b.known = append(b.known, name)
+	b.knownArgs = append(b.knownArgs, name)
 	attribute, ok := b.body.Attributes[name]
 	if !ok {
 		return value{}, false
 	}
 	v := evaluator{source: b.source, hint: hintFor(name, want), ds: b.ds}.value(attribute.Expr)
-	if v.kind != wrongValue && v.kind != want {
-		b.ds.add(v.at, "wrong kind of value", "%s is a %s, not a %s", name, want, v.kind)
+	if v.kind != invalidValue && v.kind != want {
+		b.ds.add(v.at, "wrong type", "%s must be a %s, not a %s", name, want, v.kind)
 	}
 	return v, v.kind == want
 }
 
-// hintFor says how a value of a kind is written; nothing for a string.
+// hintFor describes the syntax of a value of the given kind. It returns "" for a string.
 func hintFor(name string, want valueKind) string {
 	switch want {
 	case numberValue:
-		return name + " is a number, written in digits: " + name + " = 3"
-	case flagValue:
-		return name + " is true or false"
+		return name + " must be a number, for example " + name + " = 3"
+	case boolValue:
+		return name + " must be true or false"
 	case listValue:
-		return name + ` is a list of strings: ` + name + ` = ["..."]`
+		return name + ` must be a list of strings: ` + name + ` = ["..."]`
 	default:
 		return ""
 	}
 }
 
-// written tells whether an argument stands in the block at all.
-func (b *block) written(name string) bool {
+func (b *block) has(name string) bool {
 	_, ok := b.body.Attributes[name]
 	return ok
 }
 
-// is tells whether an argument is written, and as a value of the kind.
-func (b *block) is(name string, kind valueKind) bool {
+// hasKind reports whether the argument is present and of the given kind.
+func (b *block) hasKind(name string, kind valueKind) bool {
 	attribute, ok := b.body.Attributes[name]
 	if !ok {
 		return false
 	}
-	var unheard Diagnostics
-	return evaluator{source: b.source, ds: &unheard}.value(attribute.Expr).kind == kind
+	var ignored Diagnostics
+	return evaluator{source: b.source, ds: &ignored}.value(attribute.Expr).kind == kind
 }
 
-// require complains where an argument is not written.
-func (b *block) require(name, why string) {
-	if !b.written(name) {
-		b.lacks(b.at, "missing "+name, why)
+// require reports an error if the argument is absent.
+func (b *block) require(name, detail string) {
+	if !b.has(name) {
+		b.reportMissing(b.at, "missing "+name, detail)
 	}
 }
 
-// lacks complains of something that is not there, unless it may be where the
-// syntax is broken.
-func (b *block) lacks(at Place, summary, why string) {
-	if !b.source.broken {
-		b.ds.add(at, summary, "%s", why)
+// reportMissing reports a missing item, unless the file has syntax errors: the parser may
+// then have skipped the item.
+func (b *block) reportMissing(at Place, summary, detail string) {
+	if !b.source.hasSyntaxError {
+		b.ds.add(at, summary, "%s", detail)
 	}
 }
 
-// place is where the value of an argument stands, or the block's header.
-func (b *block) place(name string) Place {
+// pos returns the position of an argument's value, or of the block header if the argument
+// is absent.
+func (b *block) pos(name string) Place {
 	if attribute, ok := b.body.Attributes[name]; ok {
-		return b.source.place(attribute.Expr.Range())
+		return b.source.pos(attribute.Expr.Range())
 	}
 	return b.at
 }
 
-// places are where the values of the arguments stand.
-func (b *block) places() map[string]Place {
+// argPositions returns the position of every argument's value.
+func (b *block) argPositions() map[string]Place {
 	places := make(map[string]Place, len(b.body.Attributes))
 	for name := range b.body.Attributes {
-		places[name] = b.place(name)
+		places[name] = b.pos(name)
 	}
 	return places
 }
 
 func (b *block) text(name string) string {
-	v, _ := b.argument(name, textValue)
+	v, _ := b.argument(name, stringValue)
 	return v.text
 }
 
 func (b *block) flag(name string) bool {
-	v, _ := b.argument(name, flagValue)
+	v, _ := b.argument(name, boolValue)
 	return v.flag
 }
 
-// word reads one of a few words; the first is the default. It is empty for
-// any other, of which it complains.
-func (b *block) word(name string, words ...string) string {
-	v, ok := b.argument(name, textValue)
+// enum reads a string that must be one of choices; the first is the default. For any
+// other value it reports an error and returns "".
+func (b *block) enum(name string, choices ...string) string {
+	v, ok := b.argument(name, stringValue)
 	switch {
-	case !b.written(name):
-		return words[0]
+	case !b.has(name):
+		return choices[0]
 	case !ok:
 		return ""
-	case !slices.Contains(words, v.text):
-		b.ds.add(v.at, "unknown "+name, "%q is not known; %s", v.text, suggest(v.text, words))
+	case !slices.Contains(choices, v.text):
+		b.ds.add(v.at, "unknown "+name, "%q is not valid; %s", v.text, suggest(v.text, choices))
 		return ""
 	}
 	return v.text
 }
 
-// count reads a whole number between low and high.
+// count reads an integer between low and high.
 func (b *block) count(name string, low, high int64) int {
 	v, ok := b.argument(name, numberValue)
 	if ok && (v.number < low || v.number > high) {
-		b.ds.add(v.at, "out of bounds", "%s is between %d and %d", name, low, high)
+		b.ds.add(v.at, "out of range", "%s must be between %d and %d", name, low, high)
 		return 0
 	}
 	return int(v.number)
 }
 
-// duration reads a string with a unit, between low and high. A bare number is
-// the mistake of case 79.
+// duration reads a string with a unit, between low and high. A bare number is an error.
 func (b *block) duration(name string, fallback, low, high time.Duration) time.Duration {
-	b.known = append(b.known, name)
-	if !b.written(name) {
+	b.knownArgs = append(b.knownArgs, name)
+	if !b.has(name) {
 		return fallback
 	}
-	v := evaluator{source: b.source, hint: durationForm, ds: b.ds}.value(b.body.Attributes[name].Expr)
+	v := evaluator{source: b.source, hint: durationHint, ds: b.ds}.value(b.body.Attributes[name].Expr)
 	d, problem, detail := v.asDuration()
 	if problem != "" {
 		b.ds.add(v.at, problem, "%s", detail)
 		return fallback
 	}
-	if v.kind == textValue && (d < low || d > high) {
-		b.ds.add(v.at, "out of bounds", "%s is between %s and %s", name, formatDuration(low), formatDuration(high))
+	if v.kind == stringValue && (d < low || d > high) {
+		b.ds.add(v.at, "out of range", "%s must be between %s and %s", name, formatDuration(low), formatDuration(high))
 		return fallback
 	}
 	return d
 }
 
-// size reads a string with a unit, between low and high bytes; 0 where it is
-// not written. A bare number is the mistake of case 79.
+// size reads a string with a unit, between low and high bytes. It returns 0 if the
+// argument is absent. A bare number is an error.
 func (b *block) size(name string, low, high int64) int64 {
-	b.known = append(b.known, name)
-	if !b.written(name) {
+	b.knownArgs = append(b.knownArgs, name)
+	if !b.has(name) {
 		return 0
 	}
-	v := evaluator{source: b.source, hint: sizeForm, ds: b.ds}.value(b.body.Attributes[name].Expr)
+	v := evaluator{source: b.source, hint: sizeHint, ds: b.ds}.value(b.body.Attributes[name].Expr)
 	n, problem, detail := v.asSize()
 	switch {
 	case problem != "":
 		b.ds.add(v.at, problem, "%s", detail)
 		return 0
-	case v.kind == textValue && (n < low || n > high):
-		b.ds.add(v.at, "out of bounds", "%s is between %s and %s", name, formatSize(low), formatSize(high))
+	case v.kind == stringValue && (n < low || n > high):
+		b.ds.add(v.at, "out of range", "%s must be between %s and %s", name, formatSize(low), formatSize(high))
 		return 0
 	}
 	return n
 }
 
-// words reads a list of strings.
-func (b *block) words(name string) []value {
+// list reads a list of strings.
+func (b *block) list(name string) []value {
 	v, _ := b.argument(name, listValue)
 	return v.list
 }
 
-// blocks gives the blocks of a kind, in the order of the file.
+// blocks returns the nested blocks of a type, in file order.
 func (b *block) blocks(kind string) []*hclsyntax.Block {
-	b.kinds = append(b.kinds, kind)
+	b.knownBlocks = append(b.knownBlocks, kind)
 	var found []*hclsyntax.Block
 	for _, inner := range b.body.Blocks {
 		if inner.Type == kind {
@@ -215,45 +215,44 @@ func (b *block) blocks(kind string) []*hclsyntax.Block {
 	return found
 }
 
-// single gives the only block of a kind, or nil; a second one is complained
-// of with the place of the first.
+// single returns the first nested block of a type, or nil, and reports any duplicates.
 func (b *block) single(kind string) *hclsyntax.Block {
 	found := b.blocks(kind)
 	if len(found) == 0 {
 		return nil
 	}
-	for _, again := range found[1:] {
-		b.ds.add(b.source.place(again.TypeRange), "a second "+kind, "the first is at %s", b.source.place(found[0].TypeRange))
+	for _, duplicate := range found[1:] {
+		b.ds.add(b.source.pos(duplicate.TypeRange), "duplicate "+kind+" block", "the first is at %s", b.source.pos(found[0].TypeRange))
 	}
 	return found[0]
 }
 
-// finish complains of every argument and block that nobody asked for. Where
-// the syntax is broken they may be those of another block.
+// finish reports every argument and block that was not requested. It does nothing after a
+// syntax error, because they may belong to another block.
 func (b *block) finish() {
-	if b.source.broken {
+	if b.source.hasSyntaxError {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
-		if slices.Contains(b.known, name) {
+		if slices.Contains(b.knownArgs, name) {
 			continue
 		}
-		at := b.source.place(b.body.Attributes[name].NameRange)
-		if slices.Contains(b.kinds, name) {
+		at := b.source.pos(b.body.Attributes[name].NameRange)
+		if slices.Contains(b.knownBlocks, name) {
 			b.ds.add(at, "not an argument", "%s is a block: write it without an equals sign", name)
 			continue
 		}
-		b.ds.add(at, "unknown argument", "%s has no argument %q; %s", b.kind, name, suggest(name, b.known))
+		b.ds.add(at, "unknown argument", "%s has no argument %q; %s", b.kind, name, suggest(name, b.knownArgs))
 	}
 	for _, inner := range b.body.Blocks {
-		if slices.Contains(b.kinds, inner.Type) {
+		if slices.Contains(b.knownBlocks, inner.Type) {
 			continue
 		}
-		at := b.source.place(inner.TypeRange)
-		if slices.Contains(b.known, inner.Type) {
+		at := b.source.pos(inner.TypeRange)
+		if slices.Contains(b.knownArgs, inner.Type) {
 			b.ds.add(at, "not a block", "%s is an argument: write %s = ...", inner.Type, inner.Type)
 			continue
 		}
-		b.ds.add(at, "unknown block", "%s has no block %q; %s", b.kind, inner.Type, suggest(inner.Type, b.kinds))
+		b.ds.add(at, "unknown block", "%s has no block %q; %s", b.kind, inner.Type, suggest(inner.Type, b.knownBlocks))
 	}
 }

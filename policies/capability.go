@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 )
 
-// The kinds of action that a task may allow, as plugins.Kind spells them.
+// Action kinds that a task may allow. The values match plugins.Kind.
 const (
 	AllowCommand      = "command"
 	AllowArchive      = "archive"
@@ -25,17 +25,16 @@ const (
 	AllowMigrateArchiveLogs = "migrate-archive-logs"
 )
 
-// kindWords are the kinds in the order in which lists of them are written.
-var kindWords = []string{AllowCommand, AllowArchive, AllowMarkArchived, AllowDelete, AllowAlert, AllowCustom, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs}
+// actionKinds lists the kinds in canonical order.
+var actionKinds = []string{AllowCommand, AllowArchive, AllowMarkArchived, AllowDelete, AllowAlert, AllowCustom, AllowDeleteArchiveLogs, AllowMigrateArchiveLogs}
 
 // Capability is one kind of action that a task allows its plugin to plan.
 type Capability struct {
-	Kind string        // one of the kinds above
-	Verb classify.Verb // of a command, as classify.Classify gives it; empty: of whatever is a change
+	Kind string        // one of the Allow constants
+	Verb classify.Verb // for AllowCommand, the verb from classify.Classify; empty allows any change command
 }
 
-// String gives the capability as the language writes it: "delete", or
-// "command:BACKUP CFSTRUCT".
+// String returns the capability in policy syntax: "delete" or "command:BACKUP CFSTRUCT".
 func (c Capability) String() string {
 	if c.Verb == "" {
 		return c.Kind
@@ -43,19 +42,19 @@ func (c Capability) String() string {
 	return c.Kind + ":" + string(c.Verb)
 }
 
-// ParseCapability reads a capability as it is written. A command that lets log
-// pieces go, or that only a person gives, can't be allowed under any name.
+// ParseCapability parses a capability in policy syntax. It rejects commands that release
+// log segments or are reserved for operators, however they are spelled.
 func ParseCapability(text string) (Capability, error) {
 	kind, name, named := strings.Cut(text, ":")
 	switch {
-	case !slices.Contains(kindWords, kind):
-		return Capability{}, fmt.Errorf("%q is not known; %s", kind, suggest(kind, kindWords))
+	case !slices.Contains(actionKinds, kind):
+		return Capability{}, fmt.Errorf("%q is not valid; %s", kind, suggest(kind, actionKinds))
 	case !named:
 		return Capability{Kind: kind}, nil
 	case kind != AllowCommand:
-		return Capability{}, fmt.Errorf(`only a command is named, as in "command:BACKUP CFSTRUCT": write %q`, kind)
+		return Capability{}, fmt.Errorf(`only a command takes a name, as in "command:BACKUP CFSTRUCT": write %q`, kind)
 	case strings.TrimSpace(name) == "":
-		return Capability{}, errors.New(`a command has a name, as in "command:BACKUP CFSTRUCT"; "command" alone is whatever is a change`)
+		return Capability{}, errors.New(`missing command name, as in "command:BACKUP CFSTRUCT"; "command" alone allows any change command`)
 	}
 	verb, err := classify.ChangeVerb(name)
 	if err != nil {
@@ -64,10 +63,10 @@ func ParseCapability(text string) (Capability, error) {
 	return Capability{kind, verb}, nil
 }
 
-// Capabilities are all that a task allows.
+// Capabilities is the set of actions that a task allows.
 type Capabilities []Capability
 
-// Commands gives the capabilities for the commands of these verbs.
+// Commands returns the capabilities for the commands with the given verbs.
 func Commands(verbs ...classify.Verb) Capabilities {
 	list := make(Capabilities, len(verbs))
 	for i, verb := range verbs {
@@ -76,7 +75,7 @@ func Commands(verbs ...classify.Verb) Capabilities {
 	return list
 }
 
-// Actions gives the capabilities for whole kinds of action.
+// Actions returns the capabilities for the given action kinds.
 func Actions(kinds ...string) Capabilities {
 	list := make(Capabilities, len(kinds))
 	for i, kind := range kinds {
@@ -85,13 +84,12 @@ func Actions(kinds ...string) Capabilities {
 	return list
 }
 
-// Has tells whether something is allowed, by itself or as one of all commands.
+// Has reports whether c is allowed, either explicitly or because its whole kind is.
 func (cs Capabilities) Has(c Capability) bool {
 	return slices.Contains(cs, c) || slices.Contains(cs, Capability{Kind: c.Kind})
 }
 
-// With gives the capabilities with others beside them, each once, in the order
-// in which they are written.
+// With returns the union of cs and others in canonical order, without redundant entries.
 func (cs Capabilities) With(others ...Capability) Capabilities {
 	var all Capabilities
 	for _, c := range slices.Concat(cs, others) {
@@ -103,13 +101,13 @@ func (cs Capabilities) With(others ...Capability) Capabilities {
 		return c.Verb != "" && all.Has(Capability{Kind: c.Kind})
 	})
 	slices.SortFunc(all, func(a, b Capability) int {
-		return cmp.Or(cmp.Compare(slices.Index(kindWords, a.Kind), slices.Index(kindWords, b.Kind)), cmp.Compare(a.Verb, b.Verb))
+		return cmp.Or(cmp.Compare(slices.Index(actionKinds, a.Kind), slices.Index(actionKinds, b.Kind)), cmp.Compare(a.Verb, b.Verb))
 	})
 	return all
 }
 
-// Words gives each capability as it is written.
-func (cs Capabilities) Words() []string {
+// Strings returns each capability in policy syntax.
+func (cs Capabilities) Words /*rename:Words:Strings*/ () []string {
 	if len(cs) == 0 {
 		return nil
 	}
@@ -120,20 +118,20 @@ func (cs Capabilities) Words() []string {
 	return words
 }
 
-// String gives the argument as it stands in a task: allow = ["delete"].
+// String returns the set as a task argument: allow = ["delete"].
 func (cs Capabilities) String() string { return "allow = " + cs.canonical() }
 
-// canonical writes the list as the language does.
+// canonical returns the list in policy syntax.
 func (cs Capabilities) canonical() string { return quoteAll(cs.Words()) }
 
-// means tells whether two lists allow the same.
-func (cs Capabilities) means(others Capabilities) bool {
+// equivalent reports whether both sets allow the same actions.
+func (cs Capabilities) equivalent(others Capabilities) bool {
 	return slices.Equal(cs.With(), others.With())
 }
 
-// allowedTo gives what a plugin may do where its task does not say: what the
-// program knows of its own plugins, and of a stranger nothing but to tell.
-func (c Checks) allowedTo(plugin string) Capabilities {
+// defaultAllow returns a plugin's capabilities when its task has no allow argument.
+// Third-party plugins may only alert.
+func (c Checks) defaultAllow(plugin string) Capabilities {
 	if known, ok := c.Allow[plugin]; ok {
 		return known.With()
 	}
@@ -142,25 +140,25 @@ func (c Checks) allowedTo(plugin string) Capabilities {
 
 // readAllow reads the allow argument of a task.
 func (r *reader) readAllow(b *block, t *Task) {
-	t.usual = r.checks.allowedTo(t.Plugin)
-	t.Allow = t.usual
-	written := b.words("allow")
-	if !b.written("allow") {
+	t.defaultAllow = r.checks.defaultAllow(t.Plugin)
+	t.Allow = t.defaultAllow
+	values := b.list("allow")
+	if !b.has("allow") {
 		return
 	}
 	t.Allow = nil
 	seen := Capabilities{}
-	for _, v := range written {
-		if v.kind != textValue {
-			continue // complained of
+	for _, v := range values {
+		if v.kind != stringValue {
+			continue // already reported
 		}
 		c, err := ParseCapability(v.text)
 		switch {
 		case err != nil:
-			r.ds.add(v.at, "this can't be allowed", "%v", err)
+			r.ds.add(v.at, "invalid capability", "%v", err)
 			continue
 		case slices.Contains(seen, c):
-			r.ds.add(v.at, "allowed twice", "%q stands here before", c)
+			r.ds.add(v.at, "duplicate capability", "%q is already listed", c)
 		}
 		seen = append(seen, c)
 	}

@@ -2,16 +2,19 @@ package policies
 
 import (
 	"cmp"
+	"embed"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strings"
+	"sync"
 )
 
-// Configuration is everything that a set of files says, and the bundled
-// policies. It is not changed after Load.
+// Configuration holds the contents of a set of files plus the bundled policies. It is not
+// modified after Load.
 type Configuration struct {
-	Policies []Policy // the files' by name, then the bundled ones that they don't replace
+	Policies []Policy // site policies by name, then the bundled ones that they do not replace
 	Targets  []Target // by platform and name
 	Stores   []Store  // by name
 	Plugins  PluginSettings
@@ -20,10 +23,10 @@ type Configuration struct {
 	checks Checks
 }
 
-// complete adds the bundled policies. A policy of the files takes the place
-// of a bundled one of the same name: that is how a site changes one and keeps
-// its schedules and habits. Its origin shows in Policy.Bundled and Policy.At.
-func (c *Configuration) complete(warnings Diagnostics) {
+// addBundled adds the bundled policies and records the warnings. A site policy replaces a
+// bundled one of the same name, so a site can customise a policy without changing the
+// commands that name it. Policy.Bundled and Policy.At show the origin.
+func (c *Configuration) addBundled(warnings Diagnostics) {
 	for _, p := range Bundled(c.checks) {
 		if _, replaced := c.Policy(p.Name); !replaced {
 			c.Policies = append(c.Policies, p)
@@ -32,7 +35,7 @@ func (c *Configuration) complete(warnings Diagnostics) {
 	c.Warnings = warnings
 }
 
-// sort orders by name; those of one name stay in the order of the files.
+// sort orders by name; equal names keep their file order.
 func (c *Configuration) sort() {
 	slices.SortStableFunc(c.Policies, func(a, b Policy) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortStableFunc(c.Targets, func(a, b Target) int { return cmp.Compare(a.String(), b.String()) })
@@ -41,29 +44,29 @@ func (c *Configuration) sort() {
 
 // Policy finds a policy by name.
 func (c *Configuration) Policy(name string) (Policy, bool) {
-	return named(c.Policies, func(p Policy) bool { return p.Name == name })
+	return findFirst(c.Policies, func(p Policy) bool { return p.Name == name })
 }
 
 // Target finds a target by name.
 func (c *Configuration) Target(name string) (Target, bool) {
-	return named(c.Targets, func(t Target) bool { return t.Name == name })
+	return findFirst(c.Targets, func(t Target) bool { return t.Name == name })
 }
 
 // Store finds a store by name. A bundled policy names the store "vault",
 // which a site may not have.
 func (c *Configuration) Store(name string) (Store, bool) {
-	return named(c.Stores, func(s Store) bool { return s.Name == name })
+	return findFirst(c.Stores, func(s Store) bool { return s.Name == name })
 }
 
-func named[T any](all []T, is func(T) bool) (T, bool) {
-	if i := slices.IndexFunc(all, is); i >= 0 {
+func findFirst[T any](all []T, match func(T) bool) (T, bool) {
+	if i := slices.IndexFunc(all, match); i >= 0 {
 		return all[i], true
 	}
-	var none T
-	return none, false
+	var zero T
+	return zero, false
 }
 
-// TargetsOf gives the targets that a task's patterns match.
+// TargetsOf returns the targets that match the task's patterns.
 func (c *Configuration) TargetsOf(t Task) []Target {
 	var matching []Target
 	for _, target := range c.Targets {
@@ -74,10 +77,10 @@ func (c *Configuration) TargetsOf(t Task) []Target {
 	return matching
 }
 
-// Find gives the policies that --policy NAME|FILE asks for, each once. What
-// has a path separator or ends in .hcl is a file, and every policy in it is
-// meant; anything else is the name of one. A file that is read here may hold
-// nothing but policies: its targets would not be those of the configuration.
+// Find resolves --policy NAME|FILE arguments to policies, without duplicates. An argument
+// that contains a path separator or ends in .hcl is a file and selects all policies in
+// it; any other is a policy name. A file outside the configuration may contain only
+// policies.
 func (c *Configuration) Find(wanted ...string) ([]Policy, error) {
 	var found []Policy
 	add := func(p Policy) {
@@ -110,14 +113,14 @@ func IsFile(want string) bool {
 	return strings.HasSuffix(want, ".hcl") || strings.ContainsAny(want, `/`+string(os.PathSeparator))
 }
 
-// UnknownPolicy says that there is no policy of a name.
-type UnknownPolicy struct {
+// UnknownPolicyError reports that no policy has the given name.
+type UnknownPolicyError struct {
 	Name string
-	Hint string // the name that may have been meant, or all names
+	Hint string // a suggested name, or the list of all names
 }
 
-func (e *UnknownPolicy) Error() string {
-	return fmt.Sprintf("there is no policy %q; %s", e.Name, e.Hint)
+func (e *UnknownPolicyError) Error() string {
+	return fmt.Sprintf("unknown policy %q; %s", e.Name, e.Hint)
 }
 
 func (c *Configuration) unknownPolicy(name string) error {
@@ -125,30 +128,30 @@ func (c *Configuration) unknownPolicy(name string) error {
 	for i, p := range c.Policies {
 		names[i] = p.Name
 	}
-	return &UnknownPolicy{name, suggest(name, names)}
+	return &UnknownPolicyError{name, suggest(name, names)}
 }
 
-// fromFile gives the policies of a file: those of the configuration where the
-// file is one of its own, else freshly read ones.
+// fromFile returns the policies in a file, loading it unless it is part of the
+// configuration.
 func (c *Configuration) fromFile(path string) ([]Policy, error) {
-	if own := c.ofOwnFile(path); len(own) > 0 {
-		return own, nil
+	if loaded := c.loadedFrom(path); len(loaded) > 0 {
+		return loaded, nil
 	}
-	alone, err := Load(c.checks, path)
+	external, err := Load(c.checks, path)
 	if err != nil {
 		return nil, fmt.Errorf("policy file %s: %w", path, err)
 	}
 	var ds Diagnostics
-	for _, t := range alone.Targets {
-		ds.add(t.At, "a target in a policy file", "only files of the configuration define targets")
+	for _, t := range external.Targets {
+		ds.add(t.At, "a target in a policy file", "targets must be defined in the configuration directory")
 	}
-	for _, s := range alone.Stores {
-		ds.add(s.At, "a store in a policy file", "only files of the configuration define stores")
+	for _, s := range external.Stores {
+		ds.add(s.At, "a store in a policy file", "stores must be defined in the configuration directory")
 	}
-	if at := alone.Plugins.At; at.Line > 0 {
-		ds.add(at, "plugins in a policy file", "only a file of the configuration says where plugins are")
+	if at := external.Plugins.At; at.Line > 0 {
+		ds.add(at, "plugins in a policy file", "the plugins block must be in the configuration directory")
 	}
-	policies := slices.DeleteFunc(alone.Policies, func(p Policy) bool { return p.Bundled })
+	policies := slices.DeleteFunc(external.Policies, func(p Policy) bool { return p.Bundled })
 	if len(policies)+len(ds) == 0 {
 		ds.add(Place{File: path}, "no policy in this file", "%s", `write policy "name" { ... }`)
 	}
@@ -163,21 +166,70 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	return policies, nil
 }
 
-// ofOwnFile gives the policies that the configuration has from this very
-// file, by whatever path it is named.
-func (c *Configuration) ofOwnFile(path string) []Policy {
+// loadedFrom returns the policies already loaded from the file, whichever path refers to
+// it.
+func (c *Configuration) loadedFrom(path string) []Policy {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil
 	}
-	var own []Policy
+	var loaded []Policy
 	for _, p := range c.Policies {
 		if p.Bundled {
 			continue
 		}
 		if other, err := os.Stat(p.At.File); err == nil && os.SameFile(info, other) {
-			own = append(own, p)
+			loaded = append(loaded, p)
 		}
 	}
-	return own
+	return loaded
 }
+
+//go:embed bundled/*.hcl
+var bundledFiles embed.FS
+
+// Bundled returns the built-in policies conservative, fast-startup and aggressive, from
+// most to least log retained. All are scheduled in plan mode. Their tasks have the
+// default capabilities from checks.
+func Bundled(checks Checks) []Policy {
+	all := slices.Clone(bundled())
+	for i := range all {
+		all[i].Tasks = slices.Clone(all[i].Tasks)
+		for k := range all[i].Tasks {
+			t := &all[i].Tasks[k]
+			t.defaultAllow = checks.defaultAllow(t.Plugin)
+			t.Allow = t.defaultAllow
+		}
+	}
+	return all
+}
+
+// BundledSource returns the source of a bundled policy, including comments, as a template
+// for a site's own policy.
+func BundledSource(name string) (string, bool) {
+	text, err := bundledFiles.ReadFile(path.Join("bundled", name+".hcl"))
+	return string(text), err == nil
+}
+
+// bundled parses the embedded files once. An error in them is a bug, so it panics; the
+// tests parse them all.
+var bundled = sync.OnceValue(func() []Policy {
+	var policies []Policy
+	for _, name := range []string{"conservative", "fast-startup", "aggressive"} {
+		text, _ := BundledSource(name)
+		s, problem := newSource(path.Join("bundled", name+".hcl"), []byte(text))
+		if problem != nil {
+			panic(fmt.Sprintf("bundled policy: %s", problem))
+		}
+		var ds Diagnostics
+		r := &reader{ds: &ds, config: &Configuration{}}
+		if r.readFile(s); len(ds) > 0 {
+			panic(fmt.Sprintf("bundled policy: %v", ds))
+		}
+		for _, p := range r.config.Policies {
+			p.Bundled = true
+			policies = append(policies, p)
+		}
+	}
+	return policies
+})

@@ -11,7 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-const ownConservative = `policy "conservative" {
+const siteConservative = `policy "conservative" {
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
@@ -22,12 +22,12 @@ const ownConservative = `policy "conservative" {
 
 func TestFind(t *testing.T) {
 	dir := t.TempDir()
-	own, other := filepath.Join(dir, "own.hcl"), filepath.Join(t.TempDir(), "other.hcl")
-	both := ownConservative + `store "vault" {
+	site, other := filepath.Join(dir, "own.hcl"), filepath.Join(t.TempDir(), "other.hcl")
+	both := siteConservative + `store "vault" {
   kind = "external"
 }
 `
-	for path, text := range map[string]string{own: both, other: strings.Replace(ownConservative, `"conservative" {`, `"other" {`, 1)} {
+	for path, text := range map[string]string{site: both, other: strings.Replace(siteConservative, `"conservative" {`, `"other" {`, 1)} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -36,7 +36,7 @@ func TestFind(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found, err := c.Find("aggressive", "conservative", "conservative", other, own)
+	found, err := c.Find("aggressive", "conservative", "conservative", other, site)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,15 +53,15 @@ func TestFind(t *testing.T) {
 	}
 }
 
-func TestFindRefuses(t *testing.T) {
+func TestFindErrors(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "p.hcl")
 	if err := os.WriteFile(path, []byte("store \"s\" {\n  kind = \"external\"\n}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c := loadValid(t)
 	for want, message := range map[string]string{
-		"conservativ":      `there is no policy "conservativ"; did you mean "conservative"?`,
-		"nothing like it":  "it is one of aggressive, conservative, fast-startup, orders, structures, unscheduled",
+		"conservativ":      `unknown policy "conservativ"; did you mean "conservative"?`,
+		"nothing like it":  "expected one of aggressive, conservative, fast-startup, orders, structures, unscheduled",
 		"./absent.hcl":     "policy file ./absent.hcl",
 		path:               "a store in a policy file",
 		"testdata/valid/x": "no such file",
@@ -70,9 +70,9 @@ func TestFindRefuses(t *testing.T) {
 			t.Errorf("Find(%s): %v, want %q", want, err, message)
 		}
 	}
-	var unknown *UnknownPolicy
+	var unknown *UnknownPolicyError
 	if _, err := c.Find("x"); !errors.As(err, &unknown) || unknown.Name != "x" {
-		t.Errorf("Find(x): %v, want UnknownPolicy", err)
+		t.Errorf("Find(x): %v, want UnknownPolicyError", err)
 	}
 	var ds Diagnostics
 	if _, err := c.Find(path); !errors.As(err, &ds) {
@@ -80,9 +80,8 @@ func TestFindRefuses(t *testing.T) {
 	}
 }
 
-// The design's matrix for journals and log extents, and that none applies by
-// itself. Nobody asks for an archive of extents under conservative, and no save
-// job has them.
+// Checks the tasks of each bundled policy, and that all are in plan mode. Conservative
+// deletes unsaved extents, because it has no store and site backups do not cover extents.
 func TestBundled(t *testing.T) {
 	type task struct {
 		plugin, name, target string
@@ -116,13 +115,13 @@ func TestBundled(t *testing.T) {
 			t.Fatalf("bundled policy %d is %q, mode %s, %d tasks", i, p.Name, p.Schedule.Mode, len(p.Tasks))
 		}
 		for j, got := range p.Tasks {
-			promise := got.Promise()
-			if is := (task{got.Plugin, got.Name, strings.Join(got.Targets, " "), got.Store, promise.Unsaved}); is != w.tasks[j] ||
-				promise.Strategy.String() != w.name || promise.MaxPercent != 0 || promise.TrustErrorLog {
+			rule := got.Promise()
+			if actual := (task{got.Plugin, got.Name, strings.Join(got.Targets, " "), got.Store, rule.Unsaved}); actual != w.tasks[j] ||
+				rule.Strategy.String() != w.name || rule.MaxPercent != 0 || rule.TrustErrorLog {
 				t.Errorf("%s: %+v, want %+v", w.name, got, w.tasks[j])
 			}
-			if ofLogs := got.Plugin == "journal" || got.Plugin == "archive"; ofLogs != (promise.MaxDeletes == 500) || ofLogs != (got.Schedule == nil) || p.ScheduleOf(got).Mode != Plan {
-				t.Errorf("%s: %s deletes %d at most, schedule %v", w.name, got.Name, promise.MaxDeletes, got.Schedule)
+			if managesLogs := got.Plugin == "journal" || got.Plugin == "archive"; managesLogs != (rule.MaxDeletes == 500) || managesLogs != (got.Schedule == nil) || p.ScheduleOf(got).Mode != Plan {
+				t.Errorf("%s: %s deletes %d at most, schedule %v", w.name, got.Name, rule.MaxDeletes, got.Schedule)
 			}
 		}
 		if text, ok := BundledSource(w.name); !ok || !strings.Contains(text, "policy \""+w.name+"\"") {

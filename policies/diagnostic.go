@@ -3,23 +3,27 @@ package policies
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
+	"strconv"
+	"strings"
+	"unicode"
 )
 
-// Diagnostic is one thing that is wrong, or doubtful, in a file.
+// Diagnostic is an error or warning in a file.
 type Diagnostic struct {
-	Warning      bool   // doubtful; everything else is an error
-	File         string //
-	Line, Column int    // from 1; 0: the whole file
-	Summary      string // what is wrong, in a few words
-	Detail       string // what is allowed; may be empty
-	Source       string // the line of the file; empty when not at hand
+	Warning      bool // false for an error
+	File         string
+	Line, Column int    // 1-based; 0 for the whole file
+	Summary      string // short description of the problem
+	Detail       string // explanation or fix; may be empty
+	Source       string // the source line, if available
 
-	before string // on Source, what stands before the caret
-	marked string // on Source, what the caret is under
+	before string // part of Source before the caret
+	marked string // part of Source marked by the caret
 }
 
-// String gives the diagnostic on one line.
+// String formats the diagnostic on one line.
 func (d Diagnostic) String() string {
 	text := Place{File: d.File, Line: d.Line, Column: d.Column}.String() + ": "
 	if d.Warning {
@@ -32,17 +36,16 @@ func (d Diagnostic) String() string {
 	return text
 }
 
-// Diagnostics are all mistakes of a configuration, ordered by file and line.
-// As an error they give the first one and the number of the others;
-// [Diagnostics.Write] shows them all.
+// Diagnostics lists the problems in a configuration, ordered by file and line.
+// [Diagnostics.Write] prints them all.
 type Diagnostics []Diagnostic
 
-// Error gives the first mistake on one line and counts the others.
+// Error returns the first error and the number of further errors.
 func (ds Diagnostics) Error() string {
 	errors := slices.DeleteFunc(slices.Clone(ds), func(d Diagnostic) bool { return d.Warning })
 	switch len(errors) {
 	case 0:
-		return "no mistakes"
+		return "no errors"
 	case 1:
 		return errors[0].String()
 	default:
@@ -50,8 +53,7 @@ func (ds Diagnostics) Error() string {
 	}
 }
 
-// err gives the diagnostics as an error: nil where none is worse than a
-// warning.
+// err returns ds as an error, or nil if it holds only warnings.
 func (ds Diagnostics) err() error {
 	if slices.ContainsFunc(ds, func(d Diagnostic) bool { return !d.Warning }) {
 		return ds.sorted()
@@ -59,7 +61,7 @@ func (ds Diagnostics) err() error {
 	return nil
 }
 
-// sorted orders by file, line and column and drops repetitions.
+// sorted orders by file, line and column and removes duplicates.
 func (ds Diagnostics) sorted() Diagnostics {
 	ordered := slices.Clone(ds)
 	slices.SortStableFunc(ordered, func(a, b Diagnostic) int {
@@ -68,18 +70,161 @@ func (ds Diagnostics) sorted() Diagnostics {
 	return slices.CompactFunc(ordered, func(a, b Diagnostic) bool { return a.String() == b.String() })
 }
 
-// add complains of a place.
+// add appends an error.
 func (ds *Diagnostics) add(at Place, summary, format string, args ...any) {
-	*ds = append(*ds, diagnose(at, false, summary, fmt.Sprintf(format, args...)))
+	*ds = append(*ds, newDiagnostic(at, false, summary, fmt.Sprintf(format, args...)))
 }
 
-// warn notes a doubt about a place.
+// warn appends a warning.
 func (ds *Diagnostics) warn(at Place, summary, format string, args ...any) {
-	*ds = append(*ds, diagnose(at, true, summary, fmt.Sprintf(format, args...)))
+	*ds = append(*ds, newDiagnostic(at, true, summary, fmt.Sprintf(format, args...)))
 }
 
-func diagnose(at Place, warning bool, summary, detail string) Diagnostic {
+func newDiagnostic(at Place, warning bool, summary, detail string) Diagnostic {
 	d := Diagnostic{Warning: warning, File: at.File, Line: at.Line, Column: at.Column, Summary: summary, Detail: detail}
 	d.Source, d.before, d.marked = at.line()
 	return d
+}
+
+// ANSI escape sequences.
+const (
+	red, yellow, bold, reset = "\x1b[1;31m", "\x1b[1;33m", "\x1b[1m", "\x1b[0m"
+)
+
+// maxLineWidth is the number of characters shown of a source line.
+const maxLineWidth = 160
+
+// Write prints every diagnostic with its source line and a caret, in colour if requested.
+func (ds Diagnostics) Write(w io.Writer, colour bool) error {
+	for i, d := range ds.sorted() {
+		if i > 0 {
+			if _, err := fmt.Fprintln(w); err != nil {
+				return fmt.Errorf("write diagnostics: %w", err)
+			}
+		}
+		if _, err := io.WriteString(w, d.render(colour)); err != nil {
+			return fmt.Errorf("write diagnostics: %w", err)
+		}
+	}
+	return nil
+}
+
+// render formats one diagnostic:
+//
+//	error: missing unit
+//	  orders.hcl:12:15
+//	   12 |     min_age = 30
+//	      |               ^^
+//	  a duration must be a string with a unit
+func (d Diagnostic) render(colour bool) string {
+	paint := func(code, text string) string {
+		if !colour {
+			return text
+		}
+		return code + text + reset
+	}
+	var b strings.Builder
+	severity, code := "error", red
+	if d.Warning {
+		severity, code = "warning", yellow
+	}
+	fmt.Fprintf(&b, "%s %s\n", paint(code, severity+":"), paint(bold, printable(d.Summary)))
+	fmt.Fprintf(&b, "  %s\n", Place{File: printable(d.File), Line: d.Line, Column: d.Column})
+	if d.Source != "" {
+		fmt.Fprintf(&b, "%5d | %s\n", d.Line, truncateLine(printable(d.Source)))
+		if pad, caret := d.caret(); len(pad)+len(caret) <= maxLineWidth {
+			fmt.Fprintf(&b, "      | %s%s\n", pad, paint(code, caret))
+		}
+	}
+	if d.Detail != "" {
+		fmt.Fprintf(&b, "  %s\n", printable(d.Detail))
+	}
+	return b.String()
+}
+
+// caret returns the padding and at least one caret mark. The padding keeps tabs so that
+// it lines up with the source.
+func (d Diagnostic) caret() (pad, marks string) {
+	pad = strings.Map(func(r rune) rune {
+		switch {
+		case r == '\t':
+			return '\t'
+		case unicode.Is(unicode.Mn, r): // combining marks have no width
+			return -1
+		default:
+			return ' '
+		}
+	}, d.before)
+	width := 0
+	for _, r := range d.marked {
+		if !unicode.Is(unicode.Mn, r) {
+			width++
+		}
+	}
+	return pad, strings.Repeat("^", max(width, 1))
+}
+
+// printable replaces control characters so that a file cannot control the terminal.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r == '\t' || unicode.IsPrint(r) {
+			return r
+		}
+		return '\uFFFD'
+	}, text)
+}
+
+func truncateLine(line string) string {
+	if runes := []rune(line); len(runes) > maxLineWidth {
+		return string(runes[:maxLineWidth]) + "..."
+	}
+	return line
+}
+
+// PluginDiagnostic is a problem that a plugin found in a task, beyond schema errors. Path
+// names the setting, or is empty for the whole task. A plugins.Diagnostic can be
+// converted to it.
+type Complaint /*rename:Complaint:PluginDiagnostic*/ struct{ Path, Text string }
+
+// LocateDiagnostics maps each plugin diagnostic to a position in the policy file. Path
+// names a setting of the config block ("hosts", "config.hosts", or "hosts[2]" for the
+// third element) or else a task argument ("strategy"). A setting that is absent from the
+// file is reported at the header of its block.
+func Complain /*rename:Complain:LocateDiagnostics*/ (t Task, diagnostics []Complaint) Diagnostics {
+	var ds Diagnostics
+	for _, c := range diagnostics {
+		ds.add(t.locate(c.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", textWithPath(c))
+	}
+	return ds.sorted()
+}
+
+func textWithPath(c Complaint) string {
+	if c.Path == "" {
+		return c.Text
+	}
+	return c.Path + ": " + c.Text
+}
+
+// locate returns the position of a setting or argument.
+func (t Task) locate(path string) Place {
+	if path == "" {
+		return t.At
+	}
+	inner := strings.TrimPrefix(path, "config.")
+	name, index, indexed := strings.Cut(inner, "[")
+	if argument, ok := t.Config.find(name); ok {
+		v := argument.value
+		i, err := strconv.Atoi(strings.TrimSuffix(index, "]"))
+		if indexed && err == nil && i >= 0 && i < len(v.list) {
+			return v.list[i].at
+		}
+		return v.at
+	}
+	if at, ok := t.argPositions[path]; ok {
+		return at
+	}
+	if t.Config.at.Line > 0 {
+		return t.Config.at
+	}
+	return t.At
 }

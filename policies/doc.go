@@ -1,16 +1,14 @@
-// Package policies reads the policy language: files of HCL become a
-// [Configuration] of typed policies, targets and stores, or a list of
-// [Diagnostics] with every mistake of every file, each with its file, line,
-// column and a caret.
+// Package policies parses the HCL policy language into a [Configuration] of policies,
+// targets and stores. Errors are returned as [Diagnostics], which list every problem in
+// every file with its position.
 //
-// A value is written out: a string, a whole number, true or false, or a list.
-// There are no variables and no operators, so that a policy means what it
-// shows. The two functions env and file bring secrets in, and only where
-// settings of a connection, a store or a plugin stand.
+// Values are literals: strings, integers, booleans and lists. There are no variables or
+// operators, so a policy can be understood without evaluating it. The functions env and
+// file supply secrets, and are allowed only in the settings of a connection, store or
+// plugin.
 //
-// What another room knows (a cron expression, a plugin's settings) is checked
-// by functions and schemas that the caller passes in with [Checks]; what they
-// complain of becomes one of the file's diagnostics.
+// The caller passes validators and schemas for cron expressions, plugin settings and the
+// like in [Checks]; their errors are reported as diagnostics too.
 //
-// docs/policies.md is the language's manual.
+// The language is documented in docs/policies.md.
 package policies

@@ -14,51 +14,51 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Checks are what only other rooms can tell. What is nil is not checked.
+// Checks holds the validators and schemas supplied by other packages. A nil field
+// disables its check.
 type Checks struct {
-	// Cron checks a cron expression in a time zone, and may doubt what it
-	// accepts.
-	Cron func(expression, timezone string) (doubt string, err error)
-	// Plugins are the plugins that there are, with the schema of their config
-	// blocks; Connections and Stores likewise by kind.
+	// Cron validates a cron expression in a time zone. It may return a warning for a
+	// valid expression.
+	Cron func(expression, timezone string) (warning string, err error)
+	// Plugins maps plugin names to the schemas of their config blocks. Connections and
+	// Stores do the same by kind.
 	Plugins     map[string]schema.Schema
 	Connections map[string]schema.Schema
 	Stores      map[string]schema.Schema
-	// Locked are the names of plugins of others that may be started. Nobody
-	// knows their schemas before they are.
+	// Locked names the third-party plugins in the lock file. Their schemas are unknown
+	// until they are started.
 	Locked []string
-	// Allow is what each of the program's own plugins may do where a task does not
-	// say. Any other may alert, and nothing else.
+	// Allow holds the default capabilities of the built-in plugins. Other plugins may
+	// only alert by default.
 	Allow map[string]Capabilities
-	// Store checks what the schema of a store's kind can't say, such as a
-	// command that would not run.
+	// Store runs the checks that a schema cannot express, such as whether a command is
+	// executable.
 	Store func(Store) error
 }
 
-// reader reads the files of one configuration into found.
+// reader reads the files of one configuration into config.
 type reader struct {
 	source   *source // the file being read
 	checks   Checks
 	ds       *Diagnostics
-	found    *Configuration
-	patterns []value // every target pattern, where it stands
+	config   *Configuration
+	patterns []value // all target patterns, with their positions
 
 	// Blocks without errors, for LoadPartial.
 	validTargets []Target
 	validStores  []Store
 }
 
-// Load reads files, and of directories the files *.hcl (those of their
-// subdirectories not), as one configuration; the bundled policies are part of
-// it. An empty directory is fine. The error is [Diagnostics] with every
-// mistake of every file.
+// Load reads the given files, and the *.hcl files directly in the given directories, as
+// one configuration that includes the bundled policies. An empty directory is valid. The
+// error is a [Diagnostics] listing every problem in every file.
 func Load(checks Checks, paths ...string) (*Configuration, error) {
 	r := readAll(checks, paths)
 	if err := r.ds.err(); err != nil {
 		return nil, err
 	}
-	r.found.complete(r.ds.sorted())
-	return r.found, nil
+	r.config.addBundled(r.ds.sorted())
+	return r.config, nil
 }
 
 // LoadPartial returns the valid targets and stores of a configuration that may
@@ -100,34 +100,34 @@ func Fingerprint(paths ...string) string {
 // readAll reads all files and collects their diagnostics.
 func readAll(checks Checks, paths []string) *reader {
 	var ds Diagnostics
-	r := &reader{checks: checks, ds: &ds, found: &Configuration{checks: checks}}
-	whole := true
+	r := &reader{checks: checks, ds: &ds, config: &Configuration{checks: checks}}
+	complete := true
 	for _, name := range r.files(paths) {
 		s, problem := readSource(name)
 		if problem != nil {
 			ds = append(ds, *problem)
-			whole = false
+			complete = false
 			continue
 		}
-		whole = r.readFile(s) && whole
+		complete = r.readFile(s) && complete
 	}
-	r.refuseDuplicates()
-	r.found.sort()
-	if whole { // a file that could not be read may hold what seems to be missing
+	r.checkDuplicates()
+	r.config.sort()
+	if complete { // an unreadable file may define the names that seem to be missing
 		r.checkStores()
 		r.checkMembers()
-		r.doubtPatterns()
+		r.warnUnknownTargets()
 	}
 	return r
 }
 
-// files lists the files of the paths, each once, in order.
+// files expands paths to a sorted list of files without duplicates.
 func (r *reader) files(paths []string) []string {
 	var files []string
 	for _, path := range paths {
 		info, err := os.Stat(path)
 		if err != nil {
-			r.ds.add(Place{File: path}, "this file can't be read", "%v", err)
+			r.ds.add(Place{File: path}, "cannot read file", "%v", err)
 			continue
 		}
 		if !info.IsDir() {
@@ -136,7 +136,7 @@ func (r *reader) files(paths []string) []string {
 		}
 		entries, err := os.ReadDir(path)
 		if err != nil {
-			r.ds.add(Place{File: path}, "this directory can't be read", "%v", err)
+			r.ds.add(Place{File: path}, "cannot read directory", "%v", err)
 		}
 		for _, entry := range entries {
 			// Editors leave .#name.hcl and .name.hcl.swp behind.
@@ -149,7 +149,8 @@ func (r *reader) files(paths []string) []string {
 	return slices.Compact(files)
 }
 
-// readFile reads the blocks of one file; false where some may not be seen.
+// readFile reads the blocks of one file. It returns false if syntax errors may have
+// hidden some.
 func (r *reader) readFile(s *source) bool {
 	body, ds := parse(s)
 	*r.ds = append(*r.ds, ds...)
@@ -162,53 +163,52 @@ func (r *reader) readFile(s *source) bool {
 		kind string
 		read func(*hclsyntax.Block)
 	}{{"policy", r.readPolicy}, {"queue_manager", r.readManager}, {"sharing_group", r.readGroup}, {"store", r.readStore}, {"plugins", r.readPlugins}}
-	for _, one := range readers {
-		for _, raw := range top.blocks(one.kind) {
-			diagnostics, targets, stores := len(*r.ds), len(r.found.Targets), len(r.found.Stores)
-			one.read(raw)
-			if !s.broken && (*r.ds)[diagnostics:].err() == nil {
-				r.validTargets = append(r.validTargets, r.found.Targets[targets:]...)
-				r.validStores = append(r.validStores, r.found.Stores[stores:]...)
+	for _, blockType := range readers {
+		for _, raw := range top.blocks(blockType.kind) {
+			diagnostics, targets, stores := len(*r.ds), len(r.config.Targets), len(r.config.Stores)
+			blockType.read(raw)
+			if !s.hasSyntaxError && (*r.ds)[diagnostics:].err() == nil {
+				r.validTargets = append(r.validTargets, r.config.Targets[targets:]...)
+				r.validStores = append(r.validStores, r.config.Stores[stores:]...)
 			}
 		}
 	}
 	top.finish()
-	return !s.broken
+	return !s.hasSyntaxError
 }
 
-// refuseDuplicates complains of every name that is taken (case 80: the
-// parser keeps both). Targets share one set of names: a run and a hold know
-// them by name alone. The first is the first in the order of the files.
-func (r *reader) refuseDuplicates() {
+// checkDuplicates reports names that are defined twice, which the HCL parser accepts. All
+// targets share one namespace, because runs and holds identify them by name alone.
+func (r *reader) checkDuplicates() {
 	seen := map[string]Place{}
-	check := func(what, name string, at Place) {
-		key := what + " " + name
-		if first, twice := seen[key]; twice {
-			r.ds.add(at, what+" defined twice", "the first %s %q is at %s", what, name, first)
+	check := func(kind, name string, at Place) {
+		key := kind + " " + name
+		if first, duplicate := seen[key]; duplicate {
+			r.ds.add(at, kind+" defined twice", "the first %s %q is at %s", kind, name, first)
 			return
 		}
 		seen[key] = at
 	}
-	for _, p := range r.found.Policies {
+	for _, p := range r.config.Policies {
 		check("policy", p.Name, p.At)
 	}
-	for _, t := range r.found.Targets {
+	for _, t := range r.config.Targets {
 		check("target", t.Name, t.At)
 	}
-	for _, s := range r.found.Stores {
+	for _, s := range r.config.Stores {
 		check("store", s.Name, s.At)
 	}
 }
 
-// checkStores complains of a store that is not among those that are defined.
-// Where none is defined the caller reports it: whoever tries a policy on a
-// transcript has no store yet.
+// checkStores reports references to undefined stores. If no store is defined at all, that
+// is left to the caller, so that a policy can be tried on a transcript before a store
+// exists.
 func (r *reader) checkStores() {
-	if len(r.found.Stores) == 0 {
+	if len(r.config.Stores) == 0 {
 		return
 	}
-	for _, p := range r.found.Policies {
-		*r.ds = append(*r.ds, r.found.unknownStores(p)...)
+	for _, p := range r.config.Policies {
+		*r.ds = append(*r.ds, r.config.unknownStores(p)...)
 	}
 }
 
@@ -219,17 +219,17 @@ func (c *Configuration) unknownStores(p Policy) (ds Diagnostics) {
 	}
 	for _, t := range p.Tasks {
 		if t.Store != "" && !slices.Contains(names, t.Store) {
-			ds.add(t.places["store"], fmt.Sprintf("unknown store %q", t.Store), "%s", suggest(t.Store, names))
+			ds.add(t.argPositions["store"], fmt.Sprintf("unknown store %q", t.Store), "%s", suggest(t.Store, names))
 		}
 	}
 	return ds
 }
 
-// doubtPatterns warns of a pattern without a star that names no target: a
-// slip. With a star, or where no target is defined, it may be meant so.
-func (r *reader) doubtPatterns() {
-	names := make([]string, len(r.found.Targets))
-	for i, t := range r.found.Targets {
+// warnUnknownTargets warns of a pattern without a wildcard that matches no target, which
+// is probably a typo. It does nothing if no targets are defined.
+func (r *reader) warnUnknownTargets() {
+	names := make([]string, len(r.config.Targets))
+	for i, t := range r.config.Targets {
 		names[i] = t.String()
 	}
 	for _, v := range r.patterns {

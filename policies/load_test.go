@@ -2,6 +2,8 @@ package policies
 
 import (
 	"errors"
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/schema"
 )
 
 // loadValid loads the valid fixtures.
@@ -42,28 +45,28 @@ func TestLoadPolicy(t *testing.T) {
 	if task.Plugin != "journal" || task.Name != "receivers" || task.Store != "vault" || task.At.String() != "testdata/valid/orders.hcl:18:18" {
 		t.Errorf("task %q %q, store %q, at %s", task.Plugin, task.Name, task.Store, task.At)
 	}
-	promise := recovery.Promise{Strategy: recovery.FastStartup, Margin: 2, KeepNewest: 3, MinAge: 7 * 24 * time.Hour,
+	rule := recovery.Promise{Strategy: recovery.FastStartup, Margin: 2, KeepNewest: 3, MinAge: 7 * 24 * time.Hour,
 		Unsaved: recovery.DeleteUnsaved, MaxDeletes: 100, MaxPercent: 50}
-	if diff := cmp.Diff(promise, task.Promise()); diff != "" {
-		t.Errorf("promise (-want +got):\n%s", diff)
+	if diff := cmp.Diff(rule, task.Promise()); diff != "" {
+		t.Errorf("retention rule (-want +got):\n%s", diff)
 	}
 }
 
-// What is not written has its default, and a task's own schedule takes
-// nothing over from the policy's.
+// Absent arguments get defaults, and a task's schedule inherits nothing from the
+// policy's.
 func TestLoadDefaults(t *testing.T) {
 	c := loadValid(t)
 	p, _ := c.Policy("orders")
-	byHand := p.Tasks[1]
-	if s := p.ScheduleOf(byHand); s.Mode != Plan || s.Timeout != DefaultTimeout || s.Overlap != SkipRun || s.CatchUpWithin != 0 {
-		t.Errorf("schedule of its own %+v", s)
+	manual := p.Tasks[1]
+	if s := p.ScheduleOf(manual); s.Mode != Plan || s.Timeout != DefaultTimeout || s.Overlap != SkipRun || s.CatchUpWithin != 0 {
+		t.Errorf("task schedule %+v", s)
 	}
-	if diff := cmp.Diff(recovery.Promise{Strategy: recovery.Conservative}, byHand.Promise()); diff != "" {
-		t.Errorf("promise (-want +got):\n%s", diff)
+	if diff := cmp.Diff(recovery.Promise{Strategy: recovery.Conservative}, manual.Promise()); diff != "" {
+		t.Errorf("retention rule (-want +got):\n%s", diff)
 	}
 	unscheduled, _ := c.Policy("unscheduled")
 	if unscheduled.ScheduleOf(unscheduled.Tasks[0]) != nil {
-		t.Error("a policy without a schedule has one")
+		t.Error("unscheduled policy has a schedule")
 	}
 }
 
@@ -88,7 +91,7 @@ func TestLoadTargetsAndStores(t *testing.T) {
 		t.Errorf("store %+v", vault)
 	}
 	if tape, _ := c.Store("tape"); tape.Settings.Get("label") != "BRMS" {
-		t.Errorf("store tape keeps %v", tape.Settings.Names())
+		t.Errorf("store tape has settings %v", tape.Settings.Names())
 	}
 	p, _ := c.Policy("orders")
 	if targets := c.TargetsOf(p.Tasks[0]); len(targets) != 1 || targets[0].Name != "ORDERS" {
@@ -99,14 +102,14 @@ func TestLoadTargetsAndStores(t *testing.T) {
 	}
 }
 
-// An empty directory is a configuration: the bundled policies are there.
+// An empty directory is valid and yields the bundled policies.
 func TestLoadEmpty(t *testing.T) {
 	c, err := Load(Checks{}, t.TempDir())
 	if err != nil || len(c.Policies) != 3 {
 		t.Fatalf("Load of an empty directory: %d policies, %v", len(c.Policies), err)
 	}
 	if c, err = Load(Checks{}); err != nil || len(c.Policies) != 3 {
-		t.Fatalf("Load of nothing: %d policies, %v", len(c.Policies), err)
+		t.Fatalf("Load without paths: %d policies, %v", len(c.Policies), err)
 	}
 }
 
@@ -124,10 +127,10 @@ func TestLoadUnreadable(t *testing.T) {
 		t.Fatal(err)
 	}
 	tests := []struct{ path, want string }{
-		{filepath.Join(dir, "absent"), "absent: this file can't be read"},
+		{filepath.Join(dir, "absent"), "absent: cannot read file"},
 		{inner, "sub.hcl is a directory"},
-		{write("latin1.hcl", "# x\n  # caf\xe9"), "latin1.hcl:2:8: this file is not UTF-8: byte 0xe9"},
-		{write("large.hcl", strings.Repeat("#", largest+1)), "more than 1048576 bytes"},
+		{write("latin1.hcl", "# x\n  # caf\xe9"), "latin1.hcl:2:8: this file is not UTF-8: invalid byte 0xe9"},
+		{write("large.hcl", strings.Repeat("#", maxFileSize+1)), "more than 1048576 bytes"},
 		{write("deep.hcl", "a = "+strings.Repeat("[", 100000)), "deep.hcl:1:37: nested too deeply"},
 		{write("bangs.hcl", "a = "+strings.Repeat("!", 100000)), "nested too deeply"},
 		{write("directives.hcl", `a = "`+strings.Repeat("%{if a}", 100000)), "nested too deeply"},
@@ -142,8 +145,7 @@ func TestLoadUnreadable(t *testing.T) {
 	}
 }
 
-// What editors on other systems write means the same.
-func TestLoadForeignEditors(t *testing.T) {
+func TestLoadIgnoresBOMAndCRLF(t *testing.T) {
 	text, err := os.ReadFile("testdata/valid/orders.hcl")
 	if err != nil {
 		t.Fatal(err)
@@ -201,8 +203,8 @@ queue_manager "ORDERS" {
 		got = append(got, strings.TrimPrefix(d.String(), path+":"))
 	}
 	want := []string{
-		`2:3: warning: no timezone: UTC is taken; write timezone = "Area/City", or "UTC" to say so`,
-		`3:12: warning: is this meant?: the 13th OR a Friday`,
+		`2:3: warning: no timezone: using UTC; set timezone = "Area/City" or "UTC"`,
+		`3:12: warning: suspicious schedule: the 13th OR a Friday`,
 		`6:17: warning: no such target: "ibmi/ORDRES"; did you mean "ibmi/ORDERS"?`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -210,8 +212,7 @@ queue_manager "ORDERS" {
 	}
 }
 
-// Whatever a file holds, Load gives a configuration or diagnostics that can
-// be shown, and nothing else.
+// For any input, Load returns a configuration or diagnostics that can be printed.
 func FuzzLoad(f *testing.F) {
 	for _, pattern := range []string{"testdata/valid/*.hcl", "testdata/invalid/*.hcl", "bundled/*.hcl"} {
 		files, _ := filepath.Glob(pattern)
@@ -235,7 +236,7 @@ func FuzzLoad(f *testing.F) {
 		if err == nil {
 			for _, p := range c.Policies {
 				if Sentence(p) == "" || len(Diff(p, p)) != 0 || len(Digest(p)) != 64 {
-					t.Errorf("policy %q can't be shown", p.Name)
+					t.Errorf("cannot describe policy %q", p.Name)
 				}
 			}
 			return
@@ -246,7 +247,143 @@ func FuzzLoad(f *testing.F) {
 		}
 		var b strings.Builder
 		if err := ds.Write(&b, true); err != nil || b.Len() == 0 {
-			t.Errorf("diagnostics can't be shown: %v", err)
+			t.Errorf("cannot print diagnostics: %v", err)
 		}
 	})
+}
+
+// testSecret must never appear in output.
+const testSecret = "hunter2-from-env"
+
+// testChecks returns fake validators and schemas for cron, plugins and connections.
+func testChecks() Checks {
+	return Checks{
+		Cron: func(expression, _ string) (string, error) {
+			switch {
+			case strings.Contains(expression, "TZ="):
+				return "", errors.New("no zone in the expression")
+			case expression == "0 3 13 * 5":
+				return "the 13th OR a Friday", nil
+			}
+			return "", nil
+		},
+		Plugins: map[string]schema.Schema{
+			"journal": {Fields: []schema.Field{
+				{Name: "record_images", Kind: schema.Bool},
+				{Name: "image_within", Kind: schema.Duration, Default: time.Hour, Min: int64(30 * time.Second), Max: int64(2 * time.Hour)},
+				{Name: "space", Kind: schema.Size},
+				{Name: "level", Kind: schema.Int, Min: 1, Max: 9},
+				{Name: "when", Kind: schema.String, OneOf: []string{"never", "always"}},
+				{Name: "objects", Kind: schema.Strings},
+				{Name: "password", Kind: schema.String, Secret: true},
+			}},
+			"archive":    {},
+			"cfbackup":   {Fields: []schema.Field{{Name: "interval", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(24 * time.Hour)}}},
+			"smdsexpand": {},
+			"strict":     {Fields: []schema.Field{{Name: "library", Kind: schema.String, Required: true, Doc: "the library"}}},
+		},
+		Allow: map[string]Capabilities{
+			"journal": append(Commands("CHGJRN", "RCDMQMIMG"), Actions(AllowArchive, AllowDelete)...),
+			"archive": append(Commands("RCDMQIMG"), Actions(AllowArchive, AllowMarkArchived, AllowDelete)...),
+
+			"cfbackup":   Commands("BACKUP CFSTRUCT", "ARCHIVE LOG"),
+			"smdsexpand": Commands("ALTER SMDS"),
+		},
+		Connections: map[string]schema.Schema{
+			"sim":   {Fields: []schema.Field{{Name: "path", Kind: schema.String}}},
+			"local": {},
+			"ssh": {Fields: []schema.Field{
+				{Name: "host", Kind: schema.String, Required: true},
+				{Name: "port", Kind: schema.Int},
+				{Name: "strict", Kind: schema.Bool},
+				{Name: "ciphers", Kind: schema.Strings},
+				{Name: "password", Kind: schema.String, Secret: true},
+				{Name: "key", Kind: schema.String, Secret: true},
+			}},
+			"mqweb": {Fields: []schema.Field{
+				{Name: "key", Kind: schema.String, Secret: true},
+				{Name: "token", Kind: schema.String, Secret: true},
+			}},
+		},
+	}
+}
+
+// Each fixture marks its expected errors on the offending lines; no others may occur.
+func TestInvalidFixtures(t *testing.T) {
+	t.Setenv("MQHK_TEST_PASSWORD", testSecret)
+	entries, err := os.ReadDir("testdata/invalid")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, entry := range entries {
+		t.Run(entry.Name(), func(t *testing.T) {
+			path := filepath.Join("testdata/invalid", entry.Name())
+			_, err := Load(testChecks(), path)
+			var ds Diagnostics
+			if !errors.As(err, &ds) {
+				t.Fatalf("Load returned %v, want diagnostics", err)
+			}
+			if strings.Contains(fmt.Sprint(ds, err), testSecret) {
+				t.Error("a secret is in the diagnostics")
+			}
+			checkErrors(t, expectedErrors(t, path), ds)
+		})
+	}
+}
+
+// errorMarker introduces an expected error in a fixture. A line may have several.
+const errorMarker = "# ERROR: "
+
+// expectedErrors returns the expected errors of the fixtures at path, keyed by file:line.
+func expectedErrors(t *testing.T, path string) map[string][]string {
+	t.Helper()
+	files := []string{path}
+	if info, err := os.Stat(path); err != nil {
+		t.Fatal(err)
+	} else if info.IsDir() {
+		files, _ = filepath.Glob(filepath.Join(path, "*.hcl"))
+	}
+	want := map[string][]string{}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		maps.Copy(want, parseErrorMarkers(file, string(text)))
+	}
+	return want
+}
+
+func parseErrorMarkers(file, text string) map[string][]string {
+	want := map[string][]string{}
+	for i, line := range strings.Split(text, "\n") {
+		for _, message := range strings.Split(line, errorMarker)[1:] {
+			key := fmt.Sprintf("%s:%d", file, i+1)
+			want[key] = append(want[key], strings.TrimSpace(message))
+		}
+	}
+	return want
+}
+
+// checkErrors checks that ds contains exactly the expected errors.
+func checkErrors(t *testing.T, want map[string][]string, ds Diagnostics) {
+	t.Helper()
+	for _, d := range ds {
+		if d.Warning {
+			continue
+		}
+		key := fmt.Sprintf("%s:%d", d.File, d.Line)
+		text := d.Summary + ": " + d.Detail
+		i := slices.IndexFunc(want[key], func(w string) bool { return strings.Contains(text, w) })
+		if i < 0 {
+			t.Errorf("unexpected error: %s", d)
+			continue
+		}
+		want[key] = slices.Delete(want[key], i, i+1)
+	}
+	for key, messages := range want {
+		for _, message := range messages {
+			t.Errorf("%s: missing error: %s", key, message)
+		}
+	}
 }

@@ -10,25 +10,27 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// LockName is the file of a configuration directory that says which plugins
-// of others may be started. It is no policy file, and [Load] passes it over.
+// LockName is the name of the file in a configuration directory that lists the
+// third-party plugins that may be started. [Load] skips it.
 const LockName = "plugins.lock.hcl"
 
-// mostProtocol bounds the number of a protocol.
-const mostProtocol = 1000
+const maxProtocol = 1000
 
-// Lock is what a lock file says: the plugins of others that may be started,
-// each by the hash of its file.
+// Lock is a parsed lock file: the third-party plugins that may be started, with the
+// hashes of their executables.
 type Lock struct {
 	File    string
-	Plugins []LockedPlugin // in the order of the file
+	Plugins []LockedPlugin // in file order
 
-	text []byte // as it was read; nil: there is no file
+	text []byte // original contents; nil if the file does not exist
 }
 
 // LockedPlugin is a plugin that the operator allowed.
@@ -40,9 +42,8 @@ type LockedPlugin struct {
 	At       Place
 }
 
-// ReadLock reads a lock file. One that is not there locks nothing. The error is
-// [Diagnostics] with every mistake: a file of which a part can't be read allows
-// nothing at all.
+// ReadLock reads a lock file. A missing file yields an empty Lock. The error is a
+// [Diagnostics] listing every problem; a file with any error allows no plugins.
 func ReadLock(file string) (Lock, error) {
 	s, problem := readSource(file)
 	if problem != nil {
@@ -54,7 +55,7 @@ func ReadLock(file string) (Lock, error) {
 	return parseLock(s)
 }
 
-// ParseLock reads the text of a lock file; name is for messages.
+// ParseLock parses the contents of a lock file. The name is used in messages.
 func ParseLock(name string, text []byte) (Lock, error) {
 	s, problem := newSource(name, text)
 	if problem != nil {
@@ -75,7 +76,7 @@ func parseLock(s *source) (Lock, error) {
 		if !ok {
 			continue
 		}
-		if first, twice := l.Find(p.Name); twice {
+		if first, duplicate := l.Find(p.Name); duplicate {
 			ds.add(p.At, "plugin locked twice", "the first %q is at %s", p.Name, first.At)
 			continue
 		}
@@ -90,10 +91,10 @@ func parseLock(s *source) (Lock, error) {
 
 // Find finds a plugin by name.
 func (l Lock) Find(name string) (LockedPlugin, bool) {
-	return named(l.Plugins, func(p LockedPlugin) bool { return p.Name == name })
+	return findFirst(l.Plugins, func(p LockedPlugin) bool { return p.Name == name })
 }
 
-// Names gives the names of the plugins, in the order of the file.
+// Names returns the plugin names in file order.
 func (l Lock) Names() []string {
 	names := make([]string, len(l.Plugins))
 	for i, p := range l.Plugins {
@@ -102,40 +103,40 @@ func (l Lock) Names() []string {
 	return names
 }
 
-// Platforms gives the platforms for which the plugin is locked, in order.
+// Platforms returns the sorted platforms for which the plugin is locked.
 func (p LockedPlugin) Platforms() []string { return slices.Sorted(maps.Keys(p.SHA256)) }
 
-// readLocked reads a plugin block; false when not even its name could be read.
+// readLocked reads a plugin block. It returns false if the name cannot be read.
 func readLocked(s *source, raw *hclsyntax.Block, ds *Diagnostics) (LockedPlugin, bool) {
-	b := open(s, raw, ds, "name")
+	b := openBlock(s, raw, ds, "name")
 	if b == nil {
 		return LockedPlugin{}, false
 	}
-	p := LockedPlugin{Name: b.labels[0], At: b.label(raw, 0), SHA256: make(map[string]string)}
+	p := LockedPlugin{Name: b.labels[0], At: b.labelPos(raw, 0), SHA256: make(map[string]string)}
 	if problem := plugins.CheckName(p.Name); problem != "" {
-		ds.add(p.At, "not a name", "%s", problem)
+		ds.add(p.At, "invalid name", "%s", problem)
 	}
-	b.require("version", `write version = "1.0.0", as the plugin says it`)
+	b.require("version", `write version = "1.0.0", the version that the plugin reports`)
 	p.Version = b.text("version")
-	if problem := plugins.CheckVersion(p.Version); b.is("version", textValue) && problem != "" {
-		ds.add(b.place("version"), "not a version", "%s", problem)
+	if problem := plugins.CheckVersion(p.Version); b.hasKind("version", stringValue) && problem != "" {
+		ds.add(b.pos("version"), "invalid version", "%s", problem)
 	}
-	b.require("protocol", "write protocol = 1, the protocol that the plugin speaks")
-	p.Protocol = b.count("protocol", 1, mostProtocol)
+	b.require("protocol", "write protocol = 1, the plugin's protocol version")
+	p.Protocol = b.count("protocol", 1, maxProtocol)
 	seen := make(map[string]Place)
 	for _, raw := range b.blocks("file") {
 		platform, hash, at := readLockedFile(s, raw, ds)
 		if platform == "" {
 			continue
 		}
-		if first, twice := seen[platform]; twice {
-			ds.add(at, "platform given twice", "the first file %q of this plugin is at %s", platform, first)
+		if first, duplicate := seen[platform]; duplicate {
+			ds.add(at, "duplicate platform", "the first file %q of this plugin is at %s", platform, first)
 			continue
 		}
 		seen[platform], p.SHA256[platform] = at, hash
 	}
 	if len(b.blocks("file")) == 0 {
-		b.lacks(p.At, "a plugin without a file", `write file "linux/amd64" { ... }`)
+		b.reportMissing(p.At, "missing file block", `write file "linux/amd64" { ... }`)
 	}
 	b.finish()
 	return p, true
@@ -143,18 +144,18 @@ func readLocked(s *source, raw *hclsyntax.Block, ds *Diagnostics) (LockedPlugin,
 
 // readLockedFile reads a file block: the hash for one platform.
 func readLockedFile(s *source, raw *hclsyntax.Block, ds *Diagnostics) (platform, hash string, at Place) {
-	b := open(s, raw, ds, "GOOS/GOARCH")
+	b := openBlock(s, raw, ds, "GOOS/GOARCH")
 	if b == nil {
 		return "", "", Place{}
 	}
-	platform, at = b.labels[0], b.label(raw, 0)
+	platform, at = b.labels[0], b.labelPos(raw, 0)
 	if problem := CheckPlatform(platform); problem != "" {
-		ds.add(at, "not a platform", "%s", problem)
+		ds.add(at, "invalid platform", "%s", problem)
 	}
-	b.require("sha256", "the hash of the file is what locks it")
+	b.require("sha256", "the hash of the plugin's executable is required")
 	hash = b.text("sha256")
-	if problem := checkSHA256(hash); b.is("sha256", textValue) && problem != "" {
-		ds.add(b.place("sha256"), "not a SHA-256", "%s", problem)
+	if problem := checkSHA256(hash); b.hasKind("sha256", stringValue) && problem != "" {
+		ds.add(b.pos("sha256"), "invalid SHA-256", "%s", problem)
 	}
 	b.finish()
 	return platform, hash, at
@@ -163,27 +164,103 @@ func readLockedFile(s *source, raw *hclsyntax.Block, ds *Diagnostics) (platform,
 var (
 	platformName = regexp.MustCompile(`^[a-z0-9]+/[a-z0-9]+$`)
 	lowerHex     = regexp.MustCompile(`^[0-9a-f]{64}$`)
-	upperOrLower = regexp.MustCompile(`^[0-9A-Fa-f]{64}$`)
+	anyCaseHex   = regexp.MustCompile(`^[0-9A-Fa-f]{64}$`)
 )
 
-// CheckPlatform tells what is wrong with a platform GOOS/GOARCH; empty:
-// nothing.
+// CheckPlatform returns why platform is not a valid GOOS/GOARCH pair, or "".
 func CheckPlatform(platform string) string {
 	if platformName.MatchString(platform) {
 		return ""
 	}
-	return fmt.Sprintf(`%q: a platform is GOOS/GOARCH, as "linux/amd64" or "aix/ppc64"`, platform)
+	return fmt.Sprintf(`%q: a platform must be GOOS/GOARCH, such as "linux/amd64" or "aix/ppc64"`, platform)
 }
 
-// checkSHA256 tells what is wrong with a hash. There is one way to write it, so
-// that two lock files are the same when they say the same.
+// checkSHA256 returns why hash is invalid, or "". Only lower case is accepted, so that
+// equivalent lock files are identical.
 func checkSHA256(hash string) string {
 	switch {
 	case lowerHex.MatchString(hash):
 		return ""
-	case upperOrLower.MatchString(hash):
+	case anyCaseHex.MatchString(hash):
 		return "write it in lower case: " + strings.ToLower(hash)
 	default:
-		return fmt.Sprintf("it has 64 hexadecimal digits, and this has %d characters", len(hash))
+		return fmt.Sprintf("want 64 hexadecimal digits, got %d characters", len(hash))
 	}
+}
+
+// lockHeader starts a new lock file.
+const lockHeader = `# Third-party plugins that mqhk may start, with the hashes of their executables.
+# Written by "mqhk plugin lock". Keep this file under version control.
+`
+
+// With returns the contents of the lock file with the entry for p added or replaced.
+// Everything else, including comments, is preserved. The result is parsed again to verify
+// it.
+func (l Lock) With(p LockedPlugin) ([]byte, error) {
+	text := l.text
+	if len(text) == 0 {
+		text = []byte(lockHeader)
+	}
+	file, problems := hclwrite.ParseConfig(text, l.File, hcl.InitialPos)
+	if problems.HasErrors() {
+		return nil, fmt.Errorf("reading %s: %w", l.File, problems)
+	}
+	setPluginBlock(file.Body(), p)
+	written := hclwrite.Format(file.Bytes())
+	reparsed, err := ParseLock(l.File, written)
+	if err != nil {
+		return nil, fmt.Errorf("cannot add plugin %s to %s: %w", p.Name, l.File, err)
+	}
+	if !reparsed.equalsUpdated(l, p) {
+		return nil, fmt.Errorf("cannot add plugin %s to %s: other entries would change", p.Name, l.File)
+	}
+	return written, nil
+}
+
+// setPluginBlock adds or updates the block for p.
+func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
+	entry := body.FirstMatchingBlock("plugin", []string{p.Name})
+	if entry == nil {
+		if len(body.Blocks()) > 0 || len(body.Attributes()) > 0 || len(body.BuildTokens(nil)) > 0 {
+			body.AppendNewline()
+		}
+		entry = body.AppendNewBlock("plugin", []string{p.Name})
+	}
+	entry.Body().SetAttributeValue("version", cty.StringVal(p.Version))
+	entry.Body().SetAttributeValue("protocol", cty.NumberIntVal(int64(p.Protocol)))
+	for _, old := range entry.Body().Blocks() {
+		if labels := old.Labels(); old.Type() == "file" && len(labels) == 1 && p.SHA256[labels[0]] == "" {
+			entry.Body().RemoveBlock(old)
+		}
+	}
+	for _, platform := range p.Platforms() {
+		hash := entry.Body().FirstMatchingBlock("file", []string{platform})
+		if hash == nil {
+			hash = entry.Body().AppendNewBlock("file", []string{platform})
+		}
+		hash.Body().SetAttributeValue("sha256", cty.StringVal(p.SHA256[platform]))
+	}
+}
+
+// equalsUpdated reports whether l equals other with the entry updated added or replaced.
+func (l Lock) equalsUpdated(other Lock, updated LockedPlugin) bool {
+	want := make(map[string]LockedPlugin)
+	for _, p := range other.Plugins {
+		want[p.Name] = p
+	}
+	want[updated.Name] = updated
+	if len(want) != len(l.Plugins) {
+		return false
+	}
+	for _, p := range l.Plugins {
+		if w, ok := want[p.Name]; !ok || !p.Equal(w) {
+			return false
+		}
+	}
+	return true
+}
+
+// Equal reports whether two entries are equal, ignoring their positions.
+func (p LockedPlugin) Equal(other LockedPlugin) bool {
+	return p.Name == other.Name && p.Version == other.Version && p.Protocol == other.Protocol && maps.Equal(p.SHA256, other.SHA256)
 }

@@ -11,25 +11,26 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"pgregory.net/rapid"
+
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
 const (
-	lockedHere = "615d58b0995dde7791cef922a0b29f7bc0b56322a9df5e315afb657467d806b3"
-	validLock  = "testdata/lock/valid/plugins.lock.hcl"
+	testHash  = "615d58b0995dde7791cef922a0b29f7bc0b56322a9df5e315afb657467d806b3"
+	validLock = "testdata/lock/valid/plugins.lock.hcl"
 )
 
-// Every mistake of a lock file is told in its line, as one of a policy file
-// is, and one is enough that nothing is locked.
-func TestLockMistakes(t *testing.T) {
+// Every error in a lock file is reported on its line, and any error makes the lock empty.
+func TestReadLockErrors(t *testing.T) {
 	path := "testdata/lock/invalid/plugins.lock.hcl"
 	lock, err := ReadLock(path)
 	var ds Diagnostics
 	if !errors.As(err, &ds) {
 		t.Fatalf("got %v", err)
 	}
-	compare(t, expected(t, path), ds)
+	checkErrors(t, expectedErrors(t, path), ds)
 	if len(lock.Plugins) > 0 {
-		t.Errorf("a lock with mistakes locks %v", lock.Names())
+		t.Errorf("invalid lock file allows %v", lock.Names())
 	}
 }
 
@@ -40,17 +41,16 @@ func TestReadLock(t *testing.T) {
 	}
 	want := []LockedPlugin{
 		{Name: "dlq", Version: "2.1.0", Protocol: 1, SHA256: map[string]string{
-			"linux/amd64": lockedHere, "windows/amd64": lockedHere[32:] + lockedHere[:32],
+			"linux/amd64": testHash, "windows/amd64": testHash[32:] + testHash[:32],
 		}},
-		{Name: "fdc", Version: "1.0.0", Protocol: 1, SHA256: map[string]string{"aix/ppc64": lockedHere}},
+		{Name: "fdc", Version: "1.0.0", Protocol: 1, SHA256: map[string]string{"aix/ppc64": testHash}},
 	}
 	if diff := cmp.Diff(want, lock.Plugins, cmpopts.IgnoreFields(LockedPlugin{}, "At")); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// A lock file that is not there locks nothing; one that can't be read is a
-// mistake, and not the same.
+// A missing lock file is an empty lock, but an unreadable one is an error.
 func TestReadLockWithoutFile(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, LockName)
@@ -61,39 +61,38 @@ func TestReadLockWithoutFile(t *testing.T) {
 		t.Skip(err)
 	}
 	if _, err := ReadLock(file); !errors.As(err, new(Diagnostics)) {
-		t.Errorf("a link that leads nowhere: %v", err)
+		t.Errorf("dangling symlink: %v", err)
 	}
 	if _, err := ReadLock(dir); !errors.As(err, new(Diagnostics)) {
 		t.Errorf("a directory: %v", err)
 	}
 }
 
-// A lock file that was cut off, wherever, says nothing that the whole one did
-// not say.
-func TestLockCutOff(t *testing.T) {
+// A lock file truncated at any point never yields an entry that differs from the full
+// file's.
+func TestLockTruncated(t *testing.T) {
 	text, err := os.ReadFile(validLock)
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole, err := ParseLock(LockName, text)
+	full, err := ParseLock(LockName, text)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for n := range text {
-		cut, err := ParseLock(LockName, text[:n])
+		truncated, err := ParseLock(LockName, text[:n])
 		if err != nil {
 			continue
 		}
-		for _, p := range cut.Plugins {
-			if w, ok := whole.Find(p.Name); !ok || !p.Same(w) {
-				t.Errorf("cut after %d bytes it locks %v", n, p)
+		for _, p := range truncated.Plugins {
+			if w, ok := full.Find(p.Name); !ok || !p.Equal(w) {
+				t.Errorf("truncated to %d bytes, the file allows %v", n, p)
 			}
 		}
 	}
 }
 
-// A plugin is put in, or changed, and all else stays as it was, comments of
-// the operator among it.
+// Adding or updating a plugin preserves everything else, including comments.
 func TestLockWith(t *testing.T) {
 	lock, err := ReadLock(validLock)
 	if err != nil {
@@ -101,48 +100,47 @@ func TestLockWith(t *testing.T) {
 	}
 	other := strings.Repeat("0f", 32)
 	for _, test := range []struct {
-		name     string
-		put      LockedPlugin
-		has, not []string
+		name             string
+		plugin           LockedPlugin
+		want, wantAbsent []string
 	}{
 		{"new", LockedPlugin{Name: "new", Version: "0.1", Protocol: 1, SHA256: map[string]string{"linux/arm64": other}},
 			[]string{"# Ours.", "# reviewed: case 4711", "# the one with", "# built by CI", "# .exe", "# By hand.", "\n\nplugin \"new\" {\n"}, nil},
 		{"one hash", LockedPlugin{Name: "dlq", Version: "2.1.0", Protocol: 1, SHA256: map[string]string{
-			"linux/amd64": other, "windows/amd64": lockedHere[32:] + lockedHere[:32]}},
+			"linux/amd64": other, "windows/amd64": testHash[32:] + testHash[:32]}},
 			[]string{"# reviewed: case 4711", "# the one with", "# built by CI", "# .exe", "# By hand.", `sha256 = "` + other + `"`}, nil},
-		{"a platform more", LockedPlugin{Name: "fdc", Version: "1.0.0", Protocol: 1, SHA256: map[string]string{
-			"aix/ppc64": lockedHere, "linux/amd64": other}},
+		{"additional platform", LockedPlugin{Name: "fdc", Version: "1.0.0", Protocol: 1, SHA256: map[string]string{
+			"aix/ppc64": testHash, "linux/amd64": other}},
 			[]string{"# By hand.", `file "aix/ppc64"`, `file "linux/amd64"`}, nil},
 		{"another version", LockedPlugin{Name: "dlq", Version: "3.0.0", Protocol: 1, SHA256: map[string]string{"linux/amd64": other}},
 			[]string{"# reviewed: case 4711", "# By hand.", `version  = "3.0.0"`}, []string{"windows/amd64", "2.1.0"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			text, err := lock.With(test.put)
+			text, err := lock.With(test.plugin)
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, has := range test.has {
-				if !bytes.Contains(text, []byte(has)) {
-					t.Errorf("it lacks %q:\n%s", has, text)
+			for _, part := range test.want {
+				if !bytes.Contains(text, []byte(part)) {
+					t.Errorf("missing %q:\n%s", part, text)
 				}
 			}
-			for _, not := range test.not {
-				if bytes.Contains(text, []byte(not)) {
-					t.Errorf("it still has %q:\n%s", not, text)
+			for _, part := range test.wantAbsent {
+				if bytes.Contains(text, []byte(part)) {
+					t.Errorf("unexpected %q:\n%s", part, text)
 				}
 			}
 		})
 	}
 }
 
-// What can't stand in a lock file is not written into it.
-func TestLockWithNonsense(t *testing.T) {
+func TestLockWithRejectsInvalidEntries(t *testing.T) {
 	for _, p := range []LockedPlugin{
-		{Name: "../x", Version: "1", Protocol: 1, SHA256: map[string]string{"linux/amd64": lockedHere}},
-		{Name: "x", Version: "1\n}", Protocol: 1, SHA256: map[string]string{"linux/amd64": lockedHere}},
-		{Name: "x", Version: "1", SHA256: map[string]string{"linux/amd64": lockedHere}},
+		{Name: "../x", Version: "1", Protocol: 1, SHA256: map[string]string{"linux/amd64": testHash}},
+		{Name: "x", Version: "1\n}", Protocol: 1, SHA256: map[string]string{"linux/amd64": testHash}},
+		{Name: "x", Version: "1", SHA256: map[string]string{"linux/amd64": testHash}},
 		{Name: "x", Version: "1", Protocol: 1, SHA256: map[string]string{"linux/amd64": "short"}},
-		{Name: "x", Version: "1", Protocol: 1, SHA256: map[string]string{`linux/amd64" {`: lockedHere}},
+		{Name: "x", Version: "1", Protocol: 1, SHA256: map[string]string{`linux/amd64" {`: testHash}},
 		{Name: "x", Version: "1", Protocol: 1},
 	} {
 		if text, err := (Lock{File: LockName}).With(p); err == nil {
@@ -151,8 +149,7 @@ func TestLockWithNonsense(t *testing.T) {
 	}
 }
 
-// Whatever is locked one after the other, the file says all of it, each as it
-// was locked last.
+// After any sequence of updates, the file holds the latest entry for each plugin.
 func TestLockWithMany(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.SampledFrom([]string{"a", "fdc", "dlq", "x-y_1"})
@@ -174,18 +171,17 @@ func TestLockWithMany(t *testing.T) {
 			want[p.Name] = p
 		}
 		for _, w := range want {
-			if p, ok := lock.Find(w.Name); !ok || !p.Same(w) {
+			if p, ok := lock.Find(w.Name); !ok || !p.Equal(w) {
 				t.Errorf("got %v, want %v", p, w)
 			}
 		}
 		if len(lock.Plugins) != len(want) {
-			t.Errorf("it has %v", lock.Names())
+			t.Errorf("lock has plugins %v", lock.Names())
 		}
 	})
 }
 
-// No text makes the reader or the writer panic, and a plugin that is put into
-// what could be read is in it.
+// No input makes the parser or writer panic, and an added plugin can be read back.
 func FuzzLock(f *testing.F) {
 	for _, file := range []string{validLock, "testdata/lock/invalid/plugins.lock.hcl"} {
 		text, err := os.ReadFile(file)
@@ -196,7 +192,7 @@ func FuzzLock(f *testing.F) {
 	}
 	f.Add([]byte("plugin \"a\" {}"))
 	f.Add([]byte("# no line end"))
-	p := LockedPlugin{Name: "fdc", Version: "1.0.0", Protocol: 1, SHA256: map[string]string{"linux/amd64": lockedHere}}
+	p := LockedPlugin{Name: "fdc", Version: "1.0.0", Protocol: 1, SHA256: map[string]string{"linux/amd64": testHash}}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		lock, err := ParseLock(LockName, text)
 		if err != nil {
@@ -204,13 +200,13 @@ func FuzzLock(f *testing.F) {
 		}
 		written, err := lock.With(p)
 		if err != nil {
-			return // refused, and not written
+			return // rejected; nothing was written
 		}
 		again, err := ParseLock(LockName, written)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, ok := again.Find("fdc"); !ok || !got.Same(p) {
+		if got, ok := again.Find("fdc"); !ok || !got.Equal(p) {
 			t.Errorf("got %v", got)
 		}
 	})

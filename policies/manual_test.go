@@ -14,8 +14,8 @@ import (
 
 var hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
 
-// The manual's examples are what they say they are: whole configurations
-// without a doubt, or mistakes with the messages beside them.
+// Each example in the manual either loads without warnings or has exactly its marked
+// errors.
 func TestManual(t *testing.T) {
 	manual, err := os.ReadFile("../docs/policies.md")
 	if err != nil {
@@ -37,15 +37,15 @@ func TestManual(t *testing.T) {
 		if err != nil && !errors.As(err, &ds) {
 			t.Fatal(err)
 		}
-		compare(t, expectedOf(path, example[1]), ds)
+		checkErrors(t, parseErrorMarkers(path, example[1]), ds)
 		if err == nil && len(c.Warnings) > 0 {
 			t.Errorf("%v in\n%s", c.Warnings, example[1])
 		}
 	}
 }
 
-// manualChecks are those of the program as it is: what the manual shows must
-// pass there, not only here.
+// manualChecks mirrors the real program's schemas, so that the examples also work outside
+// this test.
 func manualChecks() Checks {
 	path := schema.Field{Name: "path", Kind: schema.String, Required: true}
 	library := schema.Field{Name: "library", Kind: schema.String}
@@ -84,20 +84,20 @@ func manualChecks() Checks {
 	}
 }
 
-// The manual names every argument of the language.
+// The manual mentions every argument that the code reads.
 func TestManualIsComplete(t *testing.T) {
 	manual, err := os.ReadFile("../docs/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	asked := regexp.MustCompile(`\.(?:text|flag|word|count|duration|size|words|require)\("([a-z_]+)"`)
+	getterCall := regexp.MustCompile(`\.(?:text|flag|enum|count|duration|size|list|require)\("([a-z_]+)"`)
 	files, _ := filepath.Glob("*.go")
 	for _, name := range files {
 		code, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, argument := range asked.FindAllStringSubmatch(string(code), -1) {
+		for _, argument := range getterCall.FindAllStringSubmatch(string(code), -1) {
 			if !strings.Contains(string(manual), "`"+argument[1]+"`") {
 				t.Errorf("docs/policies.md does not name %s, which %s reads", argument[1], name)
 			}
@@ -105,20 +105,19 @@ func TestManualIsComplete(t *testing.T) {
 	}
 }
 
-// lockBlock is what the manual shows as a lock file.
+// lockBlock matches the manual's example lock file.
 var lockBlock = regexp.MustCompile("(?ms)^```\n(plugin .*?)^```$")
 
-// What the manual shows as a lock file is one.
 func TestManualLock(t *testing.T) {
 	manual, err := os.ReadFile("../docs/policies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	shown := lockBlock.FindSubmatch(manual)
-	if shown == nil {
+	example := lockBlock.FindSubmatch(manual)
+	if example == nil {
 		t.Fatal("the manual shows no lock file")
 	}
-	if lock, err := ParseLock(LockName, shown[1]); err != nil || len(lock.Plugins) != 1 {
+	if lock, err := ParseLock(LockName, example[1]); err != nil || len(lock.Plugins) != 1 {
 		t.Errorf("got %v, %v", lock.Names(), err)
 	}
 }

@@ -6,49 +6,49 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Policy says what is done with which targets, and when.
+// Policy defines which tasks run on which targets, and when.
 type Policy struct {
 	Name        string
-	Description string    // one or a few sentences; may be empty
-	Schedule    *Schedule // nil: it runs by hand only
-	Tasks       []Task    // in the order of the file; at least one
-	Bundled     bool      // one of the three that are built in
+	Description string    // optional
+	Schedule    *Schedule // nil for manual runs only
+	Tasks       []Task    // in file order; at least one
+	Bundled     bool      // built into mqhk
 	At          Place
 }
 
-// Task is one plugin at work on the targets that its patterns match.
+// Task runs one plugin on the targets that match its patterns.
 type Task struct {
 	Plugin     string
 	Name       string            // unique within its policy
 	Targets    []string          // patterns platform/name
 	Strategy   recovery.Strategy // never NoStrategy
-	Store      string            // name of a store; empty: none
-	Margin     int               // segments kept beyond what is needed
-	KeepNewest int               // newest segments kept whatever is needed
-	MinAge     time.Duration     // how long a segment has not been needed before it goes
+	Store      string            // store name; empty for none
+	Margin     int               // extra segments to keep before the required range
+	KeepNewest int               // newest segments that are always kept
+	MinAge     time.Duration     // how long a segment must have been unneeded before deletion
 	Unsaved    recovery.Unsaved
-	// TrustErrorLog lets recovery points count that only an error log tells.
+	// TrustErrorLog accepts recovery points known only from an error log.
 	TrustErrorLog bool
 	Limits        Limits
-	Schedule      *Schedule // nil: the policy's; else in place of it, as a whole
-	Config        Settings  // the plugin's own, to be read with DecodeConfig
-	// Allow is what the plugin may plan, and nothing else: as it is written, else
-	// what its plugin may usually do.
+	Schedule      *Schedule // if not nil, replaces the policy's schedule entirely
+	Config        Settings  // plugin settings; decode with DecodeConfig
+	// Allow lists the only actions that the plugin may plan: the allow argument, or the
+	// plugin's default.
 	Allow Capabilities
 	At    Place
 
-	usual  Capabilities     // what Allow is where it is not written
-	places map[string]Place // of the arguments, for Complain
+	defaultAllow Capabilities     // Allow when there is no allow argument
+	argPositions map[string]Place // for LocateDiagnostics
 }
 
-// Limits bound what one run lets go.
+// Limits restricts how much one run may delete.
 type Limits struct {
 	MaxDeletes int // segments; 0: no limit
-	MaxPercent int // per cent of the segments on the system; 0: no limit
+	MaxPercent int // percentage of the segments on the system; 0: no limit
 }
 
-// Promise is what the task promises to keep, as core/recovery takes it.
-func (t Task) Promise() recovery.Promise {
+// RetentionRule returns the task's retention settings for package recovery.
+func (t Task) Promise /*rename:Promise:RetentionRule*/ () recovery.Promise {
 	return recovery.Promise{
 		Strategy:   t.Strategy,
 		Margin:     t.Margin,
@@ -62,17 +62,16 @@ func (t Task) Promise() recovery.Promise {
 	}
 }
 
-// OwnAllow gives what the task allows where that is not what is usual for its
-// plugin; else nothing.
-func (t Task) OwnAllow() Capabilities {
-	if t.Allow.means(t.usual) {
+// AllowOverride returns the task's capabilities if they differ from the plugin's default,
+// and nil otherwise.
+func (t Task) OwnAllow /*rename:OwnAllow:AllowOverride*/ () Capabilities {
+	if t.Allow.equivalent(t.defaultAllow) {
 		return nil
 	}
 	return t.Allow
 }
 
-// ScheduleOf gives the schedule of one of the policy's tasks: its own, else
-// the policy's, else nil.
+// ScheduleOf returns the task's own schedule, or else the policy's, which may be nil.
 func (p Policy) ScheduleOf(t Task) *Schedule {
 	if t.Schedule != nil {
 		return t.Schedule
@@ -80,26 +79,25 @@ func (p Policy) ScheduleOf(t Task) *Schedule {
 	return p.Schedule
 }
 
-// Mode says whether a scheduled run changes anything.
+// Mode selects whether a scheduled run applies its plan.
 type Mode string
 
-// Apply has to be written; everything else is a Plan.
+// Schedule modes. Plan is the default.
 const (
 	Plan  Mode = "plan"
 	Apply Mode = "apply"
 )
 
-// CatchUp says what happens to runs that were missed.
+// CatchUp selects how missed runs are handled.
 type CatchUp string
 
-// Once makes up for all missed runs with one, Skip with none.
+// Once replaces all missed runs with a single run; Skip drops them.
 const (
 	Once CatchUp = "once"
 	Skip CatchUp = "skip"
 )
 
-// Overlap says what happens when a run is due while the last one still goes
-// on.
+// Overlap selects what happens when a run is due while the previous one is still running.
 type Overlap string
 
 // SkipRun drops the new run, QueueRun starts it after the last one.
@@ -108,7 +106,7 @@ const (
 	QueueRun Overlap = "queue"
 )
 
-// Schedule says when a policy or a task runs.
+// Schedule defines when a policy or task runs.
 type Schedule struct {
 	Cron          string // checked by the caller's Checks.Cron
 	Timezone      string // Area/City or UTC
@@ -116,12 +114,12 @@ type Schedule struct {
 	CatchUp       CatchUp
 	CatchUpWithin time.Duration // how late a missed run may still start; 0 with Skip
 	Overlap       Overlap
-	Jitter        time.Duration // a run starts up to so much later
+	Jitter        time.Duration // maximum start delay
 	Timeout       time.Duration // of one run
 	At            Place
 }
 
-// DefaultTimeout bounds a run where the policy says nothing, by hand too.
+// DefaultTimeout limits scheduled and manual runs if the policy sets no timeout.
 const DefaultTimeout = 2 * time.Hour
 
 // defaultCatchUp is how late a missed run may still start.

@@ -11,14 +11,14 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// errMissingUnit is what a bare number gets (case 79: a number alone was read
-// as nanoseconds by one program and as seconds by the next).
+// errMissingUnit rejects a bare number, which one program would read as nanoseconds and
+// another as seconds.
 var errMissingUnit = errors.New("missing unit")
 
-// unit is a suffix and what it stands for.
+// unit is a suffix and its value in nanoseconds or bytes.
 type unit struct {
 	suffix string
-	worth  int64
+	factor int64
 }
 
 var durationUnits = []unit{
@@ -31,51 +31,51 @@ var sizeUnits = []unit{
 	{"TB", 1e12}, {"GB", 1e9}, {"MB", 1e6}, {"KB", 1e3}, {"B", 1},
 }
 
-// ParseDuration reads "30s", "90m", "7d", "1w" or a combination, the largest
-// unit first: "1d12h". Units are w, d, h, m, s and ms; a day is 24 hours. A
-// number without a unit, a negative, empty or too large one is an error.
+// ParseDuration parses "30s", "90m", "7d", "1w" or a combination with the largest unit
+// first, such as "1d12h". Units are w, d, h, m, s and ms; a day is 24 hours. Empty,
+// negative, unitless and overflowing values are errors.
 func ParseDuration(text string) (time.Duration, error) {
 	var total int64
 	rest, first := text, 0
 	for more := true; more; more = rest != "" {
-		n, suffix, after, err := leading(rest, `write "30s", "30m", "30h" or "30d"`)
+		n, suffix, after, err := cutQuantity(rest, `write "30s", "30m", "30h" or "30d"`)
 		if err != nil {
 			return 0, fmt.Errorf("duration %q: %w", text, err)
 		}
-		i := find(durationUnits[first:], suffix)
+		i := unitIndex(durationUnits[first:], suffix)
 		if i < 0 {
-			return 0, fmt.Errorf("duration %q: %w", text, wrongUnit(suffix, durationUnits, first))
+			return 0, fmt.Errorf("duration %q: %w", text, unitError(suffix, durationUnits, first))
 		}
 		i += first
-		if worth := durationUnits[i].worth; n > (math.MaxInt64-total)/worth {
+		if factor := durationUnits[i].factor; n > (math.MaxInt64-total)/factor {
 			return 0, fmt.Errorf("duration %q is too large", text)
 		}
-		total += n * durationUnits[i].worth
+		total += n * durationUnits[i].factor
 		rest, first = after, i+1
 	}
 	return time.Duration(total), nil
 }
 
-// ParseSize reads a number of bytes with its unit: "16MiB", "100MB", "10GiB".
-// KiB, MiB, GiB and TiB count in 1024, KB, MB, GB and TB in 1000; B is bytes.
-// A number without a unit, a negative, empty or too large one is an error.
+// ParseSize parses a size such as "16MiB" or "100MB" and returns bytes. KiB, MiB, GiB and
+// TiB are powers of 1024; KB, MB, GB and TB are powers of 1000; B is bytes. Empty,
+// negative, unitless and overflowing values are errors.
 func ParseSize(text string) (int64, error) {
-	n, suffix, rest, err := leading(text, `write "16MiB" or "16MB"`)
+	n, suffix, rest, err := cutQuantity(text, `write "16MiB" or "16MB"`)
 	if err != nil {
 		return 0, fmt.Errorf("size %q: %w", text, err)
 	}
-	i := find(sizeUnits, suffix)
+	i := unitIndex(sizeUnits, suffix)
 	if i < 0 || rest != "" {
-		return 0, fmt.Errorf("size %q: %w", text, wrongUnit(suffix+rest, sizeUnits, 0))
+		return 0, fmt.Errorf("size %q: %w", text, unitError(suffix+rest, sizeUnits, 0))
 	}
-	if n > math.MaxInt64/sizeUnits[i].worth {
+	if n > math.MaxInt64/sizeUnits[i].factor {
 		return 0, fmt.Errorf("size %q is too large", text)
 	}
-	return n * sizeUnits[i].worth, nil
+	return n * sizeUnits[i].factor, nil
 }
 
-// leading takes a whole number and the letters after it off the front.
-func leading(text, example string) (n int64, suffix, rest string, err error) {
+// cutQuantity splits a leading integer and its unit suffix from text.
+func cutQuantity(text, example string) (n int64, suffix, rest string, err error) {
 	switch {
 	case text == "":
 		return 0, "", "", fmt.Errorf("empty: %s", example)
@@ -97,7 +97,7 @@ func leading(text, example string) (n int64, suffix, rest string, err error) {
 	return n, suffix, rest, nil
 }
 
-func find(units []unit, suffix string) int {
+func unitIndex(units []unit, suffix string) int {
 	for i, u := range units {
 		if u.suffix == suffix {
 			return i
@@ -106,14 +106,14 @@ func find(units []unit, suffix string) int {
 	return -1
 }
 
-// wrongUnit explains a suffix that is none of the units, or that comes after
-// a smaller one (first units are used up).
-func wrongUnit(suffix string, units []unit, first int) error {
-	if find(units[:first], suffix) >= 0 {
+// unitError explains a suffix that is unknown or out of order. Only units[first:] are
+// still allowed.
+func unitError(suffix string, units []unit, first int) error {
+	if unitIndex(units[:first], suffix) >= 0 {
 		return fmt.Errorf("unit %q comes twice or after a smaller one", suffix)
 	}
 	if strings.HasPrefix(suffix, ".") {
-		return errors.New("numbers are whole: write the next smaller unit")
+		return errors.New("fractions are not allowed: use a smaller unit")
 	}
 	names := make([]string, len(units))
 	for i, u := range units {
@@ -125,9 +125,9 @@ func wrongUnit(suffix string, units []unit, first int) error {
 	return fmt.Errorf("unit %q is not known: use %s", suffix, strings.Join(names, ", "))
 }
 
-// Written gives the value of a setting as the language writes it: "30d", "16MiB",
-// ["a", "b"].
-func Written(kind schema.Kind, value any) string {
+// FormatValue returns the value of a setting in policy syntax: "30d", "16MiB", ["a",
+// "b"].
+func Written /*rename:Written:FormatValue*/ (kind schema.Kind, value any) string {
 	switch v := value.(type) {
 	case time.Duration:
 		return strconv.Quote(formatDuration(v))
@@ -143,7 +143,7 @@ func Written(kind schema.Kind, value any) string {
 	return fmt.Sprint(value)
 }
 
-// formatDuration writes a duration as [ParseDuration] reads it.
+// formatDuration is the inverse of [ParseDuration].
 func formatDuration(d time.Duration) string {
 	if d == 0 {
 		return "0s"
@@ -151,21 +151,63 @@ func formatDuration(d time.Duration) string {
 	var b strings.Builder
 	rest := int64(d)
 	for _, u := range durationUnits[1:] { // weeks are written as days
-		if n := rest / u.worth; n > 0 {
+		if n := rest / u.factor; n > 0 {
 			fmt.Fprintf(&b, "%d%s", n, u.suffix)
-			rest -= n * u.worth
+			rest -= n * u.factor
 		}
 	}
 	return b.String()
 }
 
-// formatSize writes a number of bytes as [ParseSize] reads it, in the largest
-// unit of 1024 that leaves none over.
+// formatSize is the inverse of [ParseSize]. It uses the largest binary unit that divides
+// n.
 func formatSize(n int64) string {
 	for _, u := range sizeUnits {
-		if n >= u.worth && n%u.worth == 0 && strings.HasSuffix(u.suffix, "iB") {
-			return fmt.Sprintf("%d%s", n/u.worth, u.suffix)
+		if n >= u.factor && n%u.factor == 0 && strings.HasSuffix(u.suffix, "iB") {
+			return fmt.Sprintf("%d%s", n/u.factor, u.suffix)
 		}
 	}
 	return fmt.Sprintf("%dB", n)
+}
+
+const durationHint = `a duration must be a string with a unit: write "30s", "30m", "30h" or "30d"`
+
+const sizeHint = `a size must be a string with a unit: write "16MiB" or "16MB"`
+
+// asDuration converts v to a duration. On failure it returns the summary and detail of a
+// diagnostic, unless v was already reported as invalid.
+func (v value) asDuration() (d time.Duration, problem, detail string) {
+	d, err := parseQuantity(v, "duration", ParseDuration, durationHint)
+	return d, err.summary, err.detail
+}
+
+// asSize is like asDuration for a number of bytes.
+func (v value) asSize() (n int64, problem, detail string) {
+	n, err := parseQuantity(v, "size", ParseSize, sizeHint)
+	return n, err.summary, err.detail
+}
+
+// valueError describes an invalid value. The zero value means no error.
+type valueError struct{ summary, detail string }
+
+// parseQuantity parses a string with a unit. A bare number is a common mistake and gets
+// its own message.
+func parseQuantity[T time.Duration | int64](v value, typeName string, parse func(string) (T, error), example string) (T, valueError) {
+	switch v.kind {
+	case invalidValue:
+		return 0, valueError{}
+	case numberValue:
+		return 0, valueError{"missing unit", example}
+	case stringValue:
+		parsed, err := parse(v.text)
+		switch {
+		case errors.Is(err, errMissingUnit):
+			return 0, valueError{"missing unit", example}
+		case err != nil:
+			return 0, valueError{"invalid " + typeName, err.Error()}
+		}
+		return parsed, valueError{}
+	default:
+		return 0, valueError{"wrong type", example}
+	}
 }

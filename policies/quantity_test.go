@@ -34,7 +34,7 @@ func TestParseDuration(t *testing.T) {
 		{" 5m", 0, "not a number"},
 		{"5 m", 0, `unit " m" is not known`},
 		{"+5m", 0, "not a number"},
-		{"1.5h", 0, "numbers are whole"},
+		{"1.5h", 0, "fractions are not allowed"},
 		{"5M", 0, `write "m"`},
 		{"5min", 0, "use w, d, h, m, s, ms"},
 		{"5us", 0, "use w, d, h, m, s, ms"},
@@ -43,7 +43,7 @@ func TestParseDuration(t *testing.T) {
 		{"99999999999999999999s", 0, "too large"},
 		{"15251w", 0, "too large"},
 		{"15250w6d", 0, "too large"},
-		{"١m", 0, "not a number"}, // another script's digit
+		{"١m", 0, "not a number"}, // Arabic-Indic digit
 	}
 	for _, test := range tests {
 		got, err := ParseDuration(test.text)
@@ -70,7 +70,7 @@ func TestParseSize(t *testing.T) {
 		{"-1MB", 0, "must not be negative"},
 		{"16M", 0, "use TiB"},
 		{"16mib", 0, `write "MiB"`},
-		{"1.5GiB", 0, "numbers are whole"},
+		{"1.5GiB", 0, "fractions are not allowed"},
 		{"1GiB1MiB", 0, "not known"},
 		{"8388608TiB", 0, "too large"},
 		{"1e3KB", 0, "not known"},
@@ -83,7 +83,6 @@ func TestParseSize(t *testing.T) {
 	}
 }
 
-// What is shown can be written back.
 func TestDurationRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := time.Duration(rapid.Int64Range(0, 1<<53).Draw(t, "ms") % (1 << 43) * int64(time.Millisecond))
@@ -109,7 +108,7 @@ func FuzzQuantity(f *testing.F) {
 	})
 }
 
-func TestWritten(t *testing.T) {
+func TestFormatValue(t *testing.T) {
 	for _, test := range []struct {
 		kind  schema.Kind
 		value any

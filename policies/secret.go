@@ -10,20 +10,18 @@ import (
 	"strings"
 )
 
-// redacted stands for every secret, whoever prints it and how.
+// redacted is printed in place of any secret.
 const redacted = "(secret)"
 
-// Secret is a value that came from env("NAME") or file("path"). It can't
-// print itself: every verb of fmt, JSON, text and slog give "(secret)".
+// Secret is a value from env("NAME") or file("path"). It prints as "(secret)" with every
+// fmt verb and in JSON, text and slog output.
 type Secret struct {
-	// A function, since a printer that reflects over unexported fields shows
-	// no more of it than an address.
+	// A function, so that printers that use reflection see only an address.
 	reveal func() string
-	from   string // the call that brought it in; the name is no secret
+	from   string // the env or file call, which is not secret
 }
 
-// Reveal gives the value, for the one place that sends it. The zero Secret is
-// empty.
+// Reveal returns the value. The zero Secret is empty.
 func (s Secret) Reveal() string {
 	if s.reveal == nil {
 		return ""
@@ -31,19 +29,19 @@ func (s Secret) Reveal() string {
 	return s.reveal()
 }
 
-// From gives the call that brought the secret in, such as env("MQ_PASSWORD").
+// From returns the call that supplied the secret, such as env("MQ_PASSWORD").
 func (s Secret) From() string { return s.from }
 
-// String gives "(secret)".
+// String returns "(secret)".
 func (s Secret) String() string { return redacted }
 
 // Format writes "(secret)" for every verb, %#v and %x included.
 func (s Secret) Format(state fmt.State, _ rune) { io.WriteString(state, redacted) }
 
-// MarshalText gives "(secret)"; encoding/json uses it too.
+// MarshalText returns "(secret)". It is also used by encoding/json.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(redacted), nil }
 
-// LogValue gives "(secret)".
+// LogValue returns "(secret)".
 func (s Secret) LogValue() slog.Value { return slog.StringValue(redacted) }
 
 func newSecret(function, argument, value string) Secret {
@@ -53,11 +51,11 @@ func newSecret(function, argument, value string) Secret {
 // secretFunctions are the functions of the language.
 var secretFunctions = []string{"env", "file"}
 
-// longestSecret is how many bytes a secret file may have; a key is smaller.
-const longestSecret = 64 << 10
+// maxSecretSize is the size limit of a secret file in bytes, ample for a key.
+const maxSecretSize = 64 << 10
 
-// readEnv reads an environment variable. Set but empty is a mistake too: it
-// is how a forgotten export looks.
+// readEnv reads a secret from an environment variable. An empty value is an error, since
+// it usually means a forgotten export.
 func readEnv(name string) (Secret, error) {
 	value := os.Getenv(name)
 	if value == "" {
@@ -66,10 +64,9 @@ func readEnv(name string) (Secret, error) {
 	return newSecret("env", name, value), nil
 }
 
-// readSecretFile reads a file; a relative path starts from dir. One newline
-// at the end is not part of the secret. open tells that users beyond the
-// owner and the group can read the file.
-func readSecretFile(dir, path string) (secret Secret, open bool, err error) {
+// readSecretFile reads a secret from path, relative to dir, and strips one trailing
+// newline. It also reports whether the file is world-readable.
+func readSecretFile(dir, path string) (secret Secret, worldReadable bool, err error) {
 	full := path
 	if !filepath.IsAbs(full) {
 		full = filepath.Join(dir, full)
@@ -80,8 +77,8 @@ func readSecretFile(dir, path string) (secret Secret, open bool, err error) {
 		return Secret{}, false, fmt.Errorf("secret file: %w", err)
 	case !info.Mode().IsRegular():
 		return Secret{}, false, fmt.Errorf("secret file %s is not a regular file", full)
-	case info.Size() > longestSecret:
-		return Secret{}, false, fmt.Errorf("secret file %s has more than %d bytes", full, longestSecret)
+	case info.Size() > maxSecretSize:
+		return Secret{}, false, fmt.Errorf("secret file %s has more than %d bytes", full, maxSecretSize)
 	}
 	text, err := os.ReadFile(full)
 	if err != nil {
@@ -91,7 +88,7 @@ func readSecretFile(dir, path string) (secret Secret, open bool, err error) {
 	if value == "" {
 		return Secret{}, false, fmt.Errorf("secret file %s is empty", full)
 	}
-	// Windows has no such bits; Go shows them as set there.
-	open = runtime.GOOS != "windows" && info.Mode().Perm()&0o004 != 0
-	return newSecret("file", path, value), open, nil
+	// Windows has no permission bits; Go reports them as set.
+	worldReadable = runtime.GOOS != "windows" && info.Mode().Perm()&0o004 != 0
+	return newSecret("file", path, value), worldReadable, nil
 }

@@ -15,7 +15,6 @@ import (
 // holder hides a secret in an unexported field, where fmt calls no methods.
 type holder struct{ inner Secret }
 
-// Nothing that prints a secret shows it.
 func TestSecretNeverPrints(t *testing.T) {
 	s := newSecret("env", "X", testSecret)
 	var logged bytes.Buffer
@@ -31,30 +30,29 @@ func TestSecretNeverPrints(t *testing.T) {
 	}
 	for _, text := range printed {
 		if strings.Contains(text, testSecret) || strings.Contains(text, fmt.Sprintf("%x", testSecret)) {
-			t.Errorf("the secret shows in %q", text)
+			t.Errorf("secret leaked in %q", text)
 		}
 	}
 	if s.Reveal() != testSecret || s.From() != `env("X")` || (Secret{}).Reveal() != "" {
-		t.Error("the secret can't be had by the one who needs it")
+		t.Error("Reveal or From returned the wrong value")
 	}
 }
 
-// A whole configuration with secrets shows none, however it is printed.
 func TestConfigurationHidesSecrets(t *testing.T) {
 	c := loadValid(t)
-	var shown strings.Builder
-	fmt.Fprintf(&shown, "%v %+v %#v", c, c, c)
+	var output strings.Builder
+	fmt.Fprintf(&output, "%v %+v %#v", c, c, c)
 	for _, p := range c.Policies {
-		fmt.Fprintf(&shown, "%+v %s %s", p, Sentence(p), Diff(p, Bundled(testChecks())[0]))
+		fmt.Fprintf(&output, "%+v %s %s", p, Sentence(p), Diff(p, Bundled(testChecks())[0]))
 	}
 	marshalled, err := json.Marshal(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	shown.Write(marshalled)
+	output.Write(marshalled)
 	for _, secret := range []string{testSecret, "hunter2-from-file"} {
-		if strings.Contains(shown.String(), secret) {
-			t.Errorf("%q shows", secret)
+		if strings.Contains(output.String(), secret) {
+			t.Errorf("secret %q leaked", secret)
 		}
 	}
 	orders, _ := c.Target("ORDERS")
@@ -67,8 +65,7 @@ func TestConfigurationHidesSecrets(t *testing.T) {
 	}
 }
 
-// A password in the file, where it should not be, is not repeated in a
-// message about its line.
+// A password written literally in the file is not echoed in diagnostics.
 func TestDiagnosticHidesPassword(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "p.hcl")
 	text := "queue_manager \"Q\" {\n  platform = \"ibmi\"\n  connection \"ssh\" {\n    host = \"h\"\n    password = \"hunter2\"\n    passwort = [\"hunter2\", 7]\n  }\n}\n"
@@ -85,16 +82,16 @@ func TestDiagnosticHidesPassword(t *testing.T) {
 		t.Fatal(err)
 	}
 	if strings.Contains(b.String()+err.Error()+fmt.Sprintf("%+v", ds), "hunter2") {
-		t.Errorf("the password shows:\n%s", b.String())
+		t.Errorf("password leaked:\n%s", b.String())
 	}
 	if !strings.Contains(b.String(), "password = (hidden)") {
-		t.Errorf("the line does not show:\n%s", b.String())
+		t.Errorf("redacted source line is missing:\n%s", b.String())
 	}
 }
 
-func TestReadSecretFileRefuses(t *testing.T) {
+func TestReadSecretFileErrors(t *testing.T) {
 	dir := t.TempDir()
-	for name, text := range map[string]string{"empty": "\n", "large": strings.Repeat("x", longestSecret+1)} {
+	for name, text := range map[string]string{"empty": "\n", "large": strings.Repeat("x", maxSecretSize+1)} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -1,59 +1,61 @@
 package policies
 
 import (
+	"fmt"
 	"maps"
 	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Settings are the arguments of a config, connection or store block whose
-// schema belongs to somebody else: read as plain values, decoded when that
-// schema is known ([DecodeConfig]). The zero Settings are empty.
+// Settings holds the undecoded arguments of a config, connection or store block, whose
+// schema another package defines. Decode them with [DecodeConfig]. The zero value is
+// empty.
 type Settings struct {
-	what      string // "config", "connection", "store" for messages
+	blockType string // "config", "connection" or "store", for messages
 	at        Place
 	dir       string
-	arguments []setting // by name
+	arguments []setting // sorted by name
 }
 
 // setting is one argument.
 type setting struct {
-	name  string
-	label Place
-	value value
+	name    string
+	namePos Place
+	value   value
 }
 
-// settings takes every argument of the block that nobody asked for so far.
-// Secrets may stand in them.
-func (b *block) settings(what string) Settings {
-	s := Settings{what: what, at: b.at, dir: b.source.dir()}
-	// What a setting takes is the business of its schema.
-	const hint = "a string is written in quotes, a number in digits"
-	reader := evaluator{source: b.source, secrets: true, hint: hint, ds: b.ds}
+// settings collects all arguments that have not been read yet. They may contain secrets.
+func (b *block) settings(blockType string) Settings {
+	s := Settings{blockType: blockType, at: b.at, dir: b.source.dir()}
+	// Only the schema knows the expected type.
+	const hint = "write a string in quotes, or a number in digits"
+	reader := evaluator{source: b.source, allowSecrets: true, hint: hint, ds: b.ds}
 	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
-		if slices.Contains(b.known, name) {
+		if slices.Contains(b.knownArgs, name) {
 			continue
 		}
 		attribute := b.body.Attributes[name]
 		s.arguments = append(s.arguments, setting{
-			name:  name,
-			label: b.source.place(attribute.NameRange),
-			value: reader.value(attribute.Expr),
+			name:    name,
+			namePos: b.source.pos(attribute.NameRange),
+			value:   reader.value(attribute.Expr),
 		})
 	}
 	for _, argument := range s.arguments {
-		b.known = append(b.known, argument.name)
+		b.knownArgs = append(b.knownArgs, argument.name)
 	}
 	return s
 }
 
-// At is where the block begins.
+// At returns the position of the block.
 func (s Settings) At() Place { return s.at }
 
-// Dir is the directory of the file, from which relative paths in the settings
-// start.
+// Dir returns the directory against which relative paths in the settings are resolved.
 func (s Settings) Dir() string { return s.dir }
 
-// Names gives the settings that are written, in order.
+// Names returns the sorted names of the settings.
 func (s Settings) Names() []string {
 	names := make([]string, len(s.arguments))
 	for i, argument := range s.arguments {
@@ -62,19 +64,19 @@ func (s Settings) Names() []string {
 	return names
 }
 
-// Get gives a setting as it is written: a string, an int64, a bool, a
-// []string or a [Secret]; nil where it is not written.
+// Get returns a setting as a string, int64, bool, []string or [Secret], or nil if it is
+// absent.
 func (s Settings) Get(name string) any {
 	argument, ok := s.find(name)
 	if !ok {
 		return nil
 	}
 	switch v := argument.value; v.kind {
-	case textValue:
+	case stringValue:
 		return v.text
 	case numberValue:
 		return v.number
-	case flagValue:
+	case boolValue:
 		return v.flag
 	case listValue:
 		return v.strings()
@@ -94,11 +96,161 @@ func (s Settings) find(name string) (setting, bool) {
 	return setting{}, false
 }
 
-// strings gives the elements of a list.
+// strings returns the elements of a list.
 func (v value) strings() []string {
-	words := make([]string, len(v.list))
+	elements := make([]string, len(v.list))
 	for i, element := range v.list {
-		words[i] = element.text
+		elements[i] = element.text
 	}
-	return words
+	return elements
+}
+
+// ReadSettings reads a file that contains only the body of a config block, for use with
+// [DecodeConfig]. The error is a [Diagnostics].
+func ReadSettings(name string) (Settings, error) {
+	s, problem := readSource(name)
+	if problem != nil {
+		return Settings{}, Diagnostics{*problem}
+	}
+	body, ds := parse(s)
+	if body == nil {
+		return Settings{}, ds.err()
+	}
+	b := &block{kind: "a settings file", body: body, source: s, ds: &ds}
+	b.at = Place{File: s.name, Line: 1, Column: 1, source: s}
+	settings := b.settings("config")
+	b.finish()
+	return settings, ds.err()
+}
+
+// DecodeConfig decodes settings against their schema: the plugin's for a config block,
+// the kind's for a connection. The error is a [Diagnostics] listing every problem; the
+// value is valid only if the error is nil.
+//
+// A Secret field accepts only env("...") or file("..."), and no other field accepts them.
+// The result holds secrets as plain strings and must not be printed.
+func DecodeConfig(s Settings, fields schema.Schema) (schema.Value, error) {
+	v, problems := decode(s, fields)
+	return v, problems.err()
+}
+
+func decode(s Settings, fields schema.Schema) (schema.Value, Diagnostics) {
+	var ds Diagnostics
+	names := make([]string, len(fields.Fields))
+	for i, f := range fields.Fields {
+		names[i] = f.Name
+	}
+	for _, argument := range s.arguments {
+		if !slices.Contains(names, argument.name) {
+			ds.add(argument.namePos, "unknown setting", "%s has no setting %q; %s", s.blockType, argument.name, suggest(argument.name, names))
+		}
+	}
+	values := map[string]any{}
+	for _, f := range fields.Fields {
+		argument, present := s.find(f.Name)
+		if !present {
+			if f.Required {
+				ds.add(s.at, "missing "+f.Name, "required in %s: %s", s.blockType, describeField(f))
+			}
+			continue
+		}
+		if converted, ok := convert(argument, f, &ds); ok {
+			values[f.Name] = converted
+		}
+	}
+	if len(ds) > 0 {
+		return schema.Value{}, ds
+	}
+	v, err := schema.New(fields, values)
+	if err != nil { // each field passed, but the schema may have further rules
+		ds.add(s.at, "invalid settings", "%v", err)
+	}
+	return v.Lenient(), ds
+}
+
+// convert converts a setting to the Go type of its field and validates it.
+func convert(argument setting, f schema.Field, ds *Diagnostics) (any, bool) {
+	v := argument.value
+	if v.kind == invalidValue {
+		return nil, false
+	}
+	if problem := checkSecret(v, f); problem != "" {
+		ds.add(v.at, "wrong type", "%s", problem)
+		return nil, false
+	}
+	converted, wrongKind := toFieldType(v, f)
+	if wrongKind.summary != "" {
+		ds.add(v.at, wrongKind.summary, "%s", wrongKind.detail)
+		return nil, false
+	}
+	if text := checkField(f, converted); text != "" {
+		ds.add(v.at, "out of range", "%s: %s", f.Name, text)
+		return nil, false
+	}
+	return converted, true
+}
+
+// checkSecret ensures that secrets are used for secret fields, and only for those.
+func checkSecret(v value, f schema.Field) string {
+	switch {
+	case f.Secret && v.kind != secretValue:
+		return fmt.Sprintf(`%s is a secret and must not be written in the file: use env("NAME") or file("path")`, f.Name)
+	case !f.Secret && v.kind == secretValue:
+		return fmt.Sprintf("%s is shown in plans and reports, so it cannot be a secret", f.Name)
+	}
+	return ""
+}
+
+// toFieldType converts v to the Go type of the field's kind.
+func toFieldType(v value, f schema.Field) (any, valueError) {
+	mismatch := valueError{"wrong type", fmt.Sprintf("%s must be a %s, not a %s", f.Name, f.Kind, v.kind)}
+	match := func(kind valueKind, converted any) (any, valueError) {
+		if v.kind != kind {
+			return nil, mismatch
+		}
+		return converted, valueError{}
+	}
+	switch f.Kind {
+	case schema.String:
+		if v.kind == secretValue {
+			return v.secret.Reveal(), valueError{}
+		}
+		return match(stringValue, v.text)
+	case schema.Bool:
+		return match(boolValue, v.flag)
+	case schema.Int:
+		return match(numberValue, v.number)
+	case schema.Strings:
+		return match(listValue, v.strings())
+	case schema.Duration:
+		d, problem, detail := v.asDuration()
+		return d, valueError{problem, detail}
+	case schema.Size:
+		n, problem, detail := v.asSize()
+		return n, valueError{problem, detail}
+	}
+	return nil, mismatch
+}
+
+// checkField applies the field's rules. Duration bounds are reported in policy syntax,
+// such as "between 30s and 10m".
+func checkField(f schema.Field, converted any) string {
+	if d, ok := converted.(time.Duration); ok && (f.Min != 0 || f.Max != 0) {
+		if int64(d) < f.Min || int64(d) > f.Max {
+			return fmt.Sprintf("%s is not between %s and %s", formatDuration(d),
+				formatDuration(time.Duration(f.Min)), formatDuration(time.Duration(f.Max)))
+		}
+	}
+	if f.Secret {
+		return "" // the field's error message would reveal the secret
+	}
+	return f.Check(converted)
+}
+
+func describeField(f schema.Field) string {
+	text := fmt.Sprintf("a %s", f.Kind)
+	if f.Doc != "" {
+		text += ", " + f.Doc
+	}
+	return text
 }

@@ -7,54 +7,55 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// largest is how many bytes a policy file may have.
-const largest = 1 << 20
+// maxFileSize is the size limit of a policy file in bytes.
+const maxFileSize = 1 << 20
 
-// source is the text of one file, as it is parsed: without a byte order mark,
-// with bare newlines.
+// source is the text of one file, without a byte order mark and with LF line endings.
 type source struct {
-	name   string
-	text   []byte
-	broken bool // its syntax is: what is missing in it may stand where the parser lost its way
+	name           string
+	text           []byte
+	hasSyntaxError bool // the parser may have skipped part of the file
 }
 
-// readSource reads a policy file. A device or a pipe is refused before it is
-// opened: reading it might never end.
+// readSource reads a policy file. It rejects devices and pipes before opening them, since
+// reading one might block forever.
 func readSource(name string) (*source, *Diagnostic) {
-	complain := func(format string, args ...any) (*source, *Diagnostic) {
-		return nil, &Diagnostic{File: name, Summary: "this file can't be read", Detail: fmt.Sprintf(format, args...)}
+	fail := func(format string, args ...any) (*source, *Diagnostic) {
+		return nil, &Diagnostic{File: name, Summary: "cannot read file", Detail: fmt.Sprintf(format, args...)}
 	}
 	info, err := os.Stat(name)
 	switch {
 	case err != nil:
-		return complain("%v", err)
+		return fail("%v", err)
 	case info.IsDir():
-		return complain("%s is a directory, not a file", name)
+		return fail("%s is a directory, not a file", name)
 	case !info.Mode().IsRegular():
-		return complain("%s is not a regular file", name)
+		return fail("%s is not a regular file", name)
 	}
 	file, err := os.Open(name)
 	if err != nil {
-		return complain("%v", err)
+		return fail("%v", err)
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, largest+1))
+	text, err := io.ReadAll(io.LimitReader(file, maxFileSize+1))
 	switch {
 	case err != nil:
-		return complain("%v", err)
-	case len(text) > largest:
-		return complain("it has more than %d bytes", largest)
+		return fail("%v", err)
+	case len(text) > maxFileSize:
+		return fail("it has more than %d bytes", maxFileSize)
 	}
 	return newSource(name, text)
 }
 
-// newSource cleans a text. Editors on Windows write a byte order mark and
-// CRLF; neither may change what a policy means or its digest.
+// newSource validates and normalises text. The byte order mark and CRLF that Windows
+// editors write must not affect a policy or its digest.
 func newSource(name string, text []byte) (*source, *Diagnostic) {
 	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
@@ -71,23 +72,22 @@ func newSource(name string, text []byte) (*source, *Diagnostic) {
 	line := 1 + bytes.Count(text[:bad], []byte("\n"))
 	column := 1 + utf8.RuneCount(text[bytes.LastIndexByte(text[:bad], '\n')+1:bad])
 	return nil, &Diagnostic{File: name, Line: line, Column: column, Summary: "this file is not UTF-8",
-		Detail: fmt.Sprintf("byte %#02x can't stand here; save the file as UTF-8", text[bad])}
+		Detail: fmt.Sprintf("invalid byte %#02x; save the file as UTF-8", text[bad])}
 }
 
-// dir is the directory that relative paths in the file start from.
+// dir returns the directory against which relative paths are resolved.
 func (s *source) dir() string { return filepath.Dir(s.name) }
 
-// place finds a range of the parser in the text.
-func (s *source) place(r hcl.Range) Place {
+// pos converts a parser range to a Position.
+func (s *source) pos(r hcl.Range) Place {
 	p := Place{File: s.name, Line: r.Start.Line, Column: r.Start.Column, source: s}
 	p.from = min(max(r.Start.Byte, 0), len(s.text))
 	p.to = min(max(r.End.Byte, p.from), len(s.text))
 	return p
 }
 
-// Place is where something stands in a file. Line and Column count from 1;
-// they are 0 where a whole file is meant.
-type Place struct {
+// Position is a location in a file. Line and Column are 1-based, or 0 for the whole file.
+type Place /*rename:Place:Position*/ struct {
 	File         string
 	Line, Column int
 
@@ -95,7 +95,7 @@ type Place struct {
 	from, to int
 }
 
-// String gives file:line:column.
+// String returns file:line:column.
 func (p Place) String() string {
 	if p.Line == 0 {
 		return p.File
@@ -103,12 +103,11 @@ func (p Place) String() string {
 	return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
 }
 
-// secretLike finds an argument whose value should not be repeated in a
-// message, even where somebody wrote a password into the file.
+// secretLike matches arguments whose values must be hidden in messages, in case a
+// password was written into the file.
 var secretLike = regexp.MustCompile(`(?i)^(\s*[\w-]*(?:pass|pwd|secret|token|credential|key)[\w-]*\s*=\s*)\S.*$`)
 
-// line gives the source line of the place, the text before the place on it,
-// and the part of the place that lies on it.
+// line returns the source line at p, the text before p, and the part of p on that line.
 func (p Place) line() (line, before, marked string) {
 	if p.source == nil {
 		return "", "", ""
@@ -128,4 +127,74 @@ func (p Place) line() (line, before, marked string) {
 		}
 	}
 	return line, before, marked
+}
+
+// maxNesting limits the depth of brackets, on which the parser recurses. A policy needs
+// four levels.
+const maxNesting = 32
+
+// maxOperators is the number of operators above which a file is rejected without parsing.
+// The language allows none anyway.
+const maxOperators = 1000
+
+// parse parses s. After a syntax error it still returns the partial tree, so that one
+// error does not hide the others. A duplicate argument leaves the tree complete.
+func parse(s *source) (body *hclsyntax.Body, ds Diagnostics) {
+	defer func() {
+		// A panic in the third-party parser on untrusted input must not crash the agent.
+		if r := recover(); r != nil {
+			body = nil
+			ds.add(Place{File: s.name}, "cannot read file", "the parser failed: %v", r)
+		}
+	}()
+	if ds = checkNesting(s); len(ds) > 0 {
+		return nil, ds
+	}
+	file, problems := hclsyntax.ParseConfig(s.text, s.name, hcl.InitialPos)
+	for _, problem := range problems {
+		ds = append(ds, s.syntaxError(problem))
+		s.hasSyntaxError = s.hasSyntaxError || problem.Summary != "Attribute redefined"
+	}
+	if file == nil {
+		return nil, ds
+	}
+	return file.Body.(*hclsyntax.Body), ds
+}
+
+// checkNesting rejects input that would make the parser overflow the stack, which cannot
+// be recovered from. The parser recurses on brackets, operators and template directives.
+func checkNesting(s *source) (ds Diagnostics) {
+	tokens, _ := hclsyntax.LexConfig(s.text, s.name, hcl.InitialPos)
+	depth, operators := 0, 0
+	for _, token := range tokens {
+		switch token.Type {
+		case hclsyntax.TokenOBrace, hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateInterp:
+			depth++
+		case hclsyntax.TokenCBrace, hclsyntax.TokenCBrack, hclsyntax.TokenCParen, hclsyntax.TokenTemplateSeqEnd:
+			depth = max(depth-1, 0)
+		case hclsyntax.TokenBang, hclsyntax.TokenMinus, hclsyntax.TokenQuestion, hclsyntax.TokenTemplateControl:
+			operators++
+		}
+		if depth > maxNesting || operators > maxOperators {
+			ds.add(s.pos(token.Range), "nested too deeply", "too many nested brackets or operators for a policy file")
+			return ds
+		}
+	}
+	return ds
+}
+
+// syntaxError converts a parser diagnostic.
+func (s *source) syntaxError(problem *hcl.Diagnostic) Diagnostic {
+	at := Place{File: s.name, Line: 1, Column: 1, source: s}
+	if problem.Subject != nil {
+		at = s.pos(*problem.Subject)
+	}
+	summary := problem.Summary
+	if summary != "" {
+		summary = strings.ToLower(summary[:1]) + summary[1:]
+	}
+	if problem.Summary == "Attribute redefined" {
+		summary = "argument set twice"
+	}
+	return newDiagnostic(at, false, summary, problem.Detail)
 }

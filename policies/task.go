@@ -4,35 +4,36 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
+	_ "time/tzdata" // do not depend on the host having zone data
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Bounds of a task's arguments. They catch slips of the finger; none of them
-// makes anything safer.
+// Bounds for task arguments. They catch typos and are not a safety mechanism.
 const (
-	mostSegments = 100000
-	longestAge   = 3650 * day
-	mostDeletes  = 1000000
+	maxSegments = 100000
+	maxMinAge   = 3650 * day
+	maxDeletes  = 1000000
 )
 
-// The words of the strategies and of what becomes of unsaved segments, as
-// core/recovery spells them.
+// Valid values of the strategy and unsaved arguments.
 var (
-	strategyWords = []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()}
-	unsavedWords  = []string{recovery.HoldUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()}
+	strategyNames = []string{recovery.Conservative.String(), recovery.FastStartup.String(), recovery.Aggressive.String()}
+	unsavedNames  = []string{recovery.HoldUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()}
 )
 
 // readPolicy reads a policy block.
 func (r *reader) readPolicy(raw *hclsyntax.Block) {
-	b := open(r.source, raw, r.ds, "name")
+	b := openBlock(r.source, raw, r.ds, "name")
 	if b == nil {
 		return
 	}
-	p := Policy{Name: b.labels[0], Description: oneLine(b.text("description")), At: b.label(raw, 0)}
+	p := Policy{Name: b.labels[0], Description: oneLine(b.text("description")), At: b.labelPos(raw, 0)}
 	if problem := checkName(p.Name); problem != "" {
-		r.ds.add(p.At, "not a name", "%s", problem)
+		r.ds.add(p.At, "invalid name", "%s", problem)
 	}
 	if schedule := b.single("schedule"); schedule != nil {
 		p.Schedule = r.readSchedule(schedule)
@@ -43,7 +44,7 @@ func (r *reader) readPolicy(raw *hclsyntax.Block) {
 		if !ok {
 			continue
 		}
-		if first, twice := seen[task.Name]; twice {
+		if first, duplicate := seen[task.Name]; duplicate {
 			r.ds.add(task.At, "task defined twice", "the first task %q of this policy is at %s", task.Name, first)
 			continue
 		}
@@ -51,45 +52,45 @@ func (r *reader) readPolicy(raw *hclsyntax.Block) {
 		p.Tasks = append(p.Tasks, task)
 	}
 	if len(b.blocks("task")) == 0 {
-		b.lacks(p.At, "a policy without a task", `write task "plugin" "name" { ... }`)
+		b.reportMissing(p.At, "missing task block", `write task "plugin" "name" { ... }`)
 	}
 	b.finish()
-	r.found.Policies = append(r.found.Policies, p)
+	r.config.Policies = append(r.config.Policies, p)
 }
 
-// readTask reads a task block; false when not even its name could be read.
+// readTask reads a task block. It returns false if the labels cannot be read.
 func (r *reader) readTask(raw *hclsyntax.Block) (Task, bool) {
-	b := open(r.source, raw, r.ds, "plugin", "name")
+	b := openBlock(r.source, raw, r.ds, "plugin", "name")
 	if b == nil {
 		return Task{}, false
 	}
-	t := Task{Plugin: b.labels[0], Name: b.labels[1], At: b.label(raw, 1)}
+	t := Task{Plugin: b.labels[0], Name: b.labels[1], At: b.labelPos(raw, 1)}
 	if problem := checkName(t.Name); problem != "" {
-		r.ds.add(t.At, "not a name", "%s", problem)
+		r.ds.add(t.At, "invalid name", "%s", problem)
 	}
-	r.checkPlugin(t.Plugin, b.label(raw, 0))
+	r.checkPlugin(t.Plugin, b.labelPos(raw, 0))
 	t.Targets = r.readPatterns(b)
 	t.Strategy = readStrategy(b)
 	r.readAllow(b, &t)
 	t.Store = b.text("store")
-	if b.is("store", textValue) && t.Store == "" {
-		r.ds.add(b.place("store"), "not a name", "leave store out where there is none")
+	if b.hasKind("store", stringValue) && t.Store == "" {
+		r.ds.add(b.pos("store"), "invalid name", "omit store if the task has none")
 	}
-	t.Margin = b.count("margin", 0, mostSegments)
-	t.KeepNewest = b.count("keep_newest", 0, mostSegments)
-	t.MinAge = b.duration("min_age", 0, 0, longestAge)
-	t.Unsaved, _ = recovery.ParseUnsaved(b.word("unsaved", unsavedWords...))
-	if t.Unsaved == recovery.SaveUnsaved && !b.written("store") {
-		b.lacks(b.place("unsaved"), "nowhere to save to", `unsaved = "save" needs a store: store = "NAME"`)
+	t.Margin = b.count("margin", 0, maxSegments)
+	t.KeepNewest = b.count("keep_newest", 0, maxSegments)
+	t.MinAge = b.duration("min_age", 0, 0, maxMinAge)
+	t.Unsaved, _ = recovery.ParseUnsaved(b.enum("unsaved", unsavedNames...))
+	if t.Unsaved == recovery.SaveUnsaved && !b.has("store") {
+		b.reportMissing(b.pos("unsaved"), "missing store", `unsaved = "save" needs a store: store = "NAME"`)
 	}
 	t.TrustErrorLog = b.flag("trust_error_log")
 	r.readTaskBlocks(b, &t)
 	b.finish()
-	t.places = b.places()
+	t.argPositions = b.argPositions()
 	return t, true
 }
 
-// readTaskBlocks reads the three blocks that a task may hold.
+// readTaskBlocks reads a task's limits, schedule and config blocks.
 func (r *reader) readTaskBlocks(b *block, t *Task) {
 	if raw := b.single("limits"); raw != nil {
 		t.Limits = r.readLimits(raw)
@@ -97,9 +98,9 @@ func (r *reader) readTaskBlocks(b *block, t *Task) {
 	if raw := b.single("schedule"); raw != nil {
 		t.Schedule = r.readSchedule(raw)
 	}
-	t.Config = Settings{at: b.at, what: "config"}
+	t.Config = Settings{at: b.at, blockType: "config"}
 	if raw := b.single("config"); raw != nil {
-		if c := open(r.source, raw, r.ds); c != nil {
+		if c := openBlock(r.source, raw, r.ds); c != nil {
 			t.Config = c.settings("config")
 			c.finish()
 		}
@@ -110,15 +111,15 @@ func (r *reader) readTaskBlocks(b *block, t *Task) {
 	}
 }
 
-// readLimits reads a limits block. Zero is refused: it might be meant as
-// "delete nothing" and would mean "no limit".
+// readLimits reads a limits block. Zero is rejected: the author might mean "delete
+// nothing", but it would mean "no limit".
 func (r *reader) readLimits(raw *hclsyntax.Block) Limits {
-	b := open(r.source, raw, r.ds)
+	b := openBlock(r.source, raw, r.ds)
 	if b == nil {
 		return Limits{}
 	}
 	limits := Limits{
-		MaxDeletes: b.count("max_deletes", 1, mostDeletes),
+		MaxDeletes: b.count("max_deletes", 1, maxDeletes),
 		MaxPercent: b.count("max_percent", 1, 100),
 	}
 	b.finish()
@@ -126,38 +127,38 @@ func (r *reader) readLimits(raw *hclsyntax.Block) Limits {
 }
 
 func readStrategy(b *block) recovery.Strategy {
-	const why = `a task says which recoveries must work without a restore: strategy = "conservative", "fast-startup" or "aggressive"`
+	const why = `specify which recoveries must work without a restore: strategy = "conservative", "fast-startup" or "aggressive"`
 	b.require("strategy", why)
-	strategy, _ := recovery.ParseStrategy(b.word("strategy", strategyWords...))
+	strategy, _ := recovery.ParseStrategy(b.enum("strategy", strategyNames...))
 	return strategy
 }
 
 // readPatterns reads the targets argument.
 func (r *reader) readPatterns(b *block) []string {
-	b.require("targets", `a task says where it works: targets = ["ibmi/*"], or ["multiplatforms/*"]`)
+	b.require("targets", `specify where the task runs: targets = ["ibmi/*"], or ["multiplatforms/*"]`)
 	var patterns []string
-	for _, v := range b.words("targets") {
-		if v.kind != textValue {
-			continue // complained of
+	for _, v := range b.list("targets") {
+		if v.kind != stringValue {
+			continue // already reported
 		}
 		if problem := checkPattern(v.text); problem != "" {
-			r.ds.add(v.at, "not a target pattern", "%s", problem)
+			r.ds.add(v.at, "invalid target pattern", "%s", problem)
 		} else if slices.Contains(patterns, v.text) {
-			r.ds.add(v.at, "target pattern given twice", "%q stands here before", v.text)
+			r.ds.add(v.at, "duplicate target pattern", "%q is already listed", v.text)
 		}
 		patterns = append(patterns, v.text)
 		r.patterns = append(r.patterns, v)
 	}
-	if b.is("targets", listValue) && len(patterns) == 0 {
-		r.ds.add(b.place("targets"), "no targets", `name at least one pattern: "ibmi/*" or "multiplatforms/*"`)
+	if b.hasKind("targets", listValue) && len(patterns) == 0 {
+		r.ds.add(b.pos("targets"), "no targets", `name at least one pattern: "ibmi/*" or "multiplatforms/*"`)
 	}
 	return patterns
 }
 
-// checkPlugin complains of a plugin that nobody knows.
+// checkPlugin reports an invalid or unknown plugin name.
 func (r *reader) checkPlugin(name string, at Place) {
 	if problem := checkName(name); problem != "" {
-		r.ds.add(at, "not a name", "%s", problem)
+		r.ds.add(at, "invalid name", "%s", problem)
 		return
 	}
 	if r.checks.Plugins == nil {
@@ -168,8 +169,78 @@ func (r *reader) checkPlugin(name string, at Place) {
 	}
 	names := slices.AppendSeq(slices.Clone(r.checks.Locked), maps.Keys(r.checks.Plugins))
 	hint := suggest(name, names)
-	if _, slip := nearest(name, names); !slip {
-		hint += "; one of others has to be in " + LockName + ": mqhk plugin lock " + name
+	if _, isTypo := nearest(name, names); !isTypo {
+		hint += "; a third-party plugin must be listed in " + LockName + ": mqhk plugin lock " + name
 	}
 	r.ds.add(at, fmt.Sprintf("unknown plugin %q", name), "%s", hint)
+}
+
+const day = 24 * time.Hour
+
+// readSchedule reads a schedule block.
+func (r *reader) readSchedule(raw *hclsyntax.Block) *Schedule {
+	b := openBlock(r.source, raw, r.ds)
+	if b == nil {
+		return nil
+	}
+	b.require("cron", `write cron = "0 2 * * *"`)
+	s := &Schedule{
+		Cron:     b.text("cron"),
+		Timezone: b.text("timezone"),
+		Mode:     Mode(b.enum("mode", string(Plan), string(Apply))),
+		CatchUp:  CatchUp(b.enum("catch_up", string(Once), string(Skip))),
+		Overlap:  Overlap(b.enum("overlap", string(SkipRun), string(QueueRun))),
+		Jitter:   b.duration("jitter", 0, 0, day),
+		Timeout:  b.duration("timeout", DefaultTimeout, time.Minute, 7*day),
+		At:       b.at,
+	}
+	s.CatchUpWithin = b.duration("catch_up_within", defaultCatchUp, time.Minute, 7*day)
+	if s.CatchUp == Skip {
+		if b.has("catch_up_within") {
+			r.ds.add(b.pos("catch_up_within"), "argument has no effect", `with catch_up = "skip" missed runs are never started`)
+		}
+		s.CatchUpWithin = 0
+	}
+	r.checkTimes(b, s)
+	b.finish()
+	return s
+}
+
+// checkTimes validates the time zone and cron expression. If the zone is invalid, the
+// expression is checked in UTC, so that both errors are reported at once.
+func (r *reader) checkTimes(b *block, s *Schedule) {
+	zone := s.Timezone
+	switch {
+	case !b.has("timezone"):
+		s.Timezone, zone = "UTC", "UTC"
+		r.ds.warn(b.at, "no timezone", `using UTC; set timezone = "Area/City" or "UTC"`)
+	case !b.hasKind("timezone", stringValue):
+		zone = "UTC" // wrong type, already reported
+	default:
+		if err := checkZone(zone); err != nil {
+			r.ds.add(b.pos("timezone"), "unknown time zone", "%v", err)
+			zone = "UTC"
+		}
+	}
+	if r.checks.Cron == nil || !b.hasKind("cron", stringValue) {
+		return
+	}
+	warning, err := r.checks.Cron(s.Cron, zone)
+	if err != nil {
+		r.ds.add(b.pos("cron"), "invalid schedule", "%v", err)
+	} else if warning != "" {
+		r.ds.warn(b.pos("cron"), "suspicious schedule", "%s", warning)
+	}
+}
+
+// checkZone accepts only names from the time zone database. Go would treat "" as UTC and
+// "Local" as the zone of whichever machine reads the file.
+func checkZone(name string) error {
+	if name == "" || name == "Local" {
+		return fmt.Errorf("%q is not a zone: write Area/City, such as Europe/Berlin, or UTC", name)
+	}
+	if _, err := time.LoadLocation(name); err != nil {
+		return fmt.Errorf("%q is not in the time zone database: write Area/City, such as Europe/Berlin, or UTC", name)
+	}
+	return nil
 }

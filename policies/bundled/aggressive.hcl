@@ -1,11 +1,11 @@
 # aggressive: the least log on the system, and the slowest recovery.
 #
-# Only the segment that is being written stays. All others are saved in the
-# store first. After every failure, even a plain restart, the segments it
-# reads must be restored from the store before the queue manager can start.
+# Only the current segment is kept. All others are saved in the store and then
+# deleted. After any failure, even for a plain restart, the required segments
+# must be restored from the store before the queue manager can start.
 
 policy "aggressive" {
-  description = "Keep only what is being written; save all the rest before it goes."
+  description = "Keep only the current segment; save all others before deleting them."
 
   schedule {
     cron     = "0 2 * * *"
@@ -16,20 +16,20 @@ policy "aggressive" {
   # The journal receivers of queue managers on IBM i.
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
-    strategy = "aggressive" # the attached receiver alone
+    strategy = "aggressive" # keep only the attached receiver
     store    = "vault"
     unsaved  = "save"
 
-    # There is no max_percent: nearly everything goes, and is meant to.
+    # No max_percent: this strategy is meant to delete nearly every receiver.
     limits {
       max_deletes = 500
     }
   }
 
-  # The log extents of queue managers on Linux, AIX and Windows. This is only
-  # reported, never carried out: a running queue manager must find all that a
-  # restart reads in its directory. With LogManagement=Archive extents are saved
-  # and reported to the queue manager as under every strategy.
+  # The log extents of queue managers on Linux, AIX and Windows. Deletions are
+  # only reported, never applied: a running queue manager needs all of its restart
+  # log in the log directory. With LogManagement=Archive, extents are saved and
+  # reported as archived, as under every strategy.
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "aggressive"
@@ -41,9 +41,9 @@ policy "aggressive" {
     }
   }
 
-  # CF structures of queue-sharing groups on z/OS. Two backups a day write the least
-  # log and keep every backup under 24 hours old. RECOVER reads up to 12 hours of
-  # every member's log.
+  # CF structures of queue-sharing groups on z/OS. Two backups a day write little
+  # log and keep every backup under 24 hours old. RECOVER CFSTRUCT reads up to
+  # 12 hours of every member's log.
   task "cfbackup" "structures" {
     targets  = ["zos/*"]
     strategy = "aggressive"
@@ -72,21 +72,21 @@ policy "aggressive" {
     }
   }
 
-  # The archive logs of these groups. What a recovery reads stays, under this
-  # strategy too: on z/OS nothing saves it first. Of the page set backups only those
-  # count that you keep, and none to spare. An apply deletes them only if you add:
+  # The archive logs of these groups. Logs needed for recovery are kept even under
+  # this strategy, because mqhk does not save them on z/OS. Only retained page set
+  # backups count, with no spare. An apply run deletes logs only if you add:
   # allow = ["delete-archive-logs"]
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "aggressive"
-    unsaved  = "delete" # an archive log is itself the copy of an active one
+    unsaved  = "delete" # an archive log is already a copy of an active log
 
     config {
       page_set_generations = 0
     }
 
     limits {
-      max_deletes = 500 # of each member
+      max_deletes = 500 # per member
     }
   }
 }

@@ -1,43 +1,43 @@
-# conservative: the policy to begin with.
+# conservative: the recommended starting point.
 #
-# Whatever a restart or the rebuild of any damaged object reads stays on the
-# system. What goes is older than both recovery points, and has been saved by
-# the site's own jobs. After any failure the queue manager starts at once.
+# Keeps all log needed for a restart or for media recovery of any object.
+# Only segments older than both recovery points are deleted. After any failure,
+# recovery can begin without restoring anything.
 
 policy "conservative" {
-  description = "Keep whatever a restart or a media recovery still needs."
+  description = "Keep all log needed for restart or media recovery."
 
   schedule {
     cron     = "0 2 * * *" # minute, hour, day of month, month, day of week
-    timezone = "UTC"       # yours: Area/City, such as "Europe/Berlin"
-    mode     = "plan"      # a run deletes only where "apply" is written
+    timezone = "UTC"       # your zone, such as "Europe/Berlin"
+    mode     = "plan"      # scheduled runs delete only with "apply"
   }
 
   # The journal receivers of queue managers on IBM i.
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
-    strategy = "conservative" # from the older of startup and media recovery entry
+    strategy = "conservative" # keep from the older of the startup and media recovery entries
 
-    # A receiver that was never saved waits until your save job has saved it.
+    # Keep a receiver until your backup job has saved it.
     unsaved = "hold"
 
-    # There is no max_percent: on the night after the images nearly everything
-    # is older than both recovery points, and is meant to go. Where images are
-    # rare, max_percent = 90 stops a night on which a point jumped forward.
+    # No max_percent: after media images are recorded, nearly every receiver is
+    # eligible for deletion. If you record images rarely, max_percent = 90 blocks
+    # a run in which a recovery point jumped forward.
     limits {
-      max_deletes = 500 # of more, the oldest 500 go, and a finding says so
+      max_deletes = 500 # if more are eligible, delete the oldest 500 and report it
     }
   }
 
   # The log extents of queue managers on Linux, AIX and Windows. Extents are
-  # deleted only where LogManagement in qm.ini is Manual; elsewhere the queue
-  # manager removes them itself, and this task watches.
+  # deleted only if qm.ini has LogManagement=Manual. Otherwise the queue manager
+  # removes them itself, and this task only monitors them.
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
-    strategy = "conservative" # from the older of RECLOG and MEDIALOG
+    strategy = "conservative" # keep from the older of RECLOG and MEDIALOG
 
-    # No recovery needs such an extent, and no save job has an eye on it.
-    # With LogManagement=Archive name a store: the queue manager waits there.
+    # Eligible extents are not needed for recovery, and backup jobs do not cover them.
+    # With LogManagement=Archive, add a store: the queue manager waits for archiving.
     unsaved = "delete"
 
     limits {
@@ -45,9 +45,9 @@ policy "conservative" {
     }
   }
 
-  # The coupling facility structures of queue-sharing groups on z/OS: would RECOVER
-  # work now, and a backup of each every hour, as IBM advises. They go to the
-  # group's backup_queue_manager; without one there is a finding and no backup.
+  # The coupling facility structures of queue-sharing groups on z/OS. Checks that
+  # RECOVER CFSTRUCT would work and backs up each hourly, as IBM advises. Backups run
+  # on the group's backup_queue_manager; without one, the task only reports a finding.
   task "cfbackup" "structures" {
     targets  = ["zos/*"]
     strategy = "conservative"
@@ -76,22 +76,22 @@ policy "conservative" {
     }
   }
 
-  # The archive logs of these groups: which data sets no recovery of any member
-  # reads any more. The plan is a report, and jobs (--format script). An apply
+  # The archive logs of these groups. The plan lists the data sets that no member
+  # needs for recovery; --format script writes jobs that delete them. An apply run
   # deletes them only if you add: allow = ["delete-archive-logs"]
-  # Say how many page set backups you keep: with 0 all
-  # that are noted and not ended count, with 2 the newest two and one to spare.
+  # Set page_set_generations to the number of page set backups you keep: 0 counts
+  # all noted backups that are not ended; 2 counts the newest two plus one spare.
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "conservative"
-    unsaved  = "delete" # an archive log is itself the copy of an active one
+    unsaved  = "delete" # an archive log is already a copy of an active log
 
     config {
       page_set_generations = 0
     }
 
     limits {
-      max_deletes = 500 # of each member
+      max_deletes = 500 # per member
     }
   }
 }

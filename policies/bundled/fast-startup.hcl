@@ -1,12 +1,12 @@
 # fast-startup: for systems that are short of space.
 #
-# Only what a restart reads stays on the system. What lies before it, back to
-# the media recovery point, is saved in the store first. The queue manager
-# still starts at once; to rebuild a damaged object, or to start when an
-# object that the start itself needs is damaged, restore from the store first.
+# Only the log needed for a restart stays on the system. Older segments are
+# saved in the store and then deleted. A restart can still begin immediately.
+# Media recovery, or a restart with damage to an object needed at start-up,
+# first requires a restore from the store.
 
 policy "fast-startup" {
-  description = "Keep what a restart needs; save the rest before it goes."
+  description = "Keep the log needed for restart; save older segments before deleting them."
 
   schedule {
     cron     = "0 2 * * *"
@@ -17,12 +17,12 @@ policy "fast-startup" {
   # The journal receivers of queue managers on IBM i.
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
-    strategy = "fast-startup" # from the startup entry (AMQ7460) alone
+    strategy = "fast-startup" # keep from the startup entry (AMQ7460)
 
     # Define this store: store "vault" { kind = "directory" path = ... }, each
     # argument on a line of its own. Without it nothing is deleted.
     store   = "vault"
-    unsaved = "save" # nothing goes that is not in the store, read back and verified
+    unsaved = "save" # delete only after a verified copy is in the store
 
     limits {
       max_deletes = 500
@@ -30,12 +30,12 @@ policy "fast-startup" {
   }
 
   # The log extents of queue managers on Linux, AIX and Windows. Extents are
-  # deleted only where LogManagement in qm.ini is Manual. With Archive they are
-  # saved and reported to the queue manager, which removes them; with Automatic,
-  # and where the log is REPLICATED, this task watches.
+  # deleted only if qm.ini has LogManagement=Manual. With Archive, they are saved
+  # and reported to the queue manager, which removes them. With Automatic or a
+  # REPLICATED log, this task only monitors them.
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
-    strategy = "fast-startup" # from RECLOG alone
+    strategy = "fast-startup" # keep from RECLOG
 
     store   = "vault"
     unsaved = "save"
@@ -81,21 +81,21 @@ policy "fast-startup" {
     }
   }
 
-  # The archive logs of these groups, as under conservative; but what no recovery
-  # reads any more is moved by DFSMShsm (HMIGRATE), not deleted. Restart is at once
-  # in any case: it reads nothing that goes. An apply migrates them only if you add:
+  # The archive logs of these groups. As under conservative, but eligible logs are
+  # migrated by DFSMShsm (HMIGRATE) instead of deleted. A restart never needs a
+  # migrated log. An apply run migrates them only if you add:
   # allow = ["migrate-archive-logs"]
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "fast-startup"
-    unsaved  = "delete" # an archive log is itself the copy of an active one
+    unsaved  = "delete" # an archive log is already a copy of an active log
 
     config {
       page_set_generations = 0
     }
 
     limits {
-      max_deletes = 500 # of each member
+      max_deletes = 500 # per member
     }
   }
 }

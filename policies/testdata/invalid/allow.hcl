@@ -3,22 +3,22 @@ policy "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
     allow = [
-      "command:DLTJRNRCV",                     # ERROR: DLTJRNRCV lets log pieces go
-      "command:dltjrnrcv jrnrcv(A/B)",         # ERROR: DLTJRNRCV lets log pieces go
-      "command:SET LOG",                       # ERROR: SET LOG lets log pieces go
-      "command:set log archived(S1.LOG)",      # ERROR: SET LOG lets log pieces go
-      "command:DLTOBJ",                        # ERROR: DLTOBJ lets log pieces go
-      "command:RECOVER CFSTRUCT",              # ERROR: RECOVER CFSTRUCT is never given automatically
-      "command:rec cfstruct",                  # ERROR: RECOVER CFSTRUCT is never given automatically
-      "command:RESET CFSTRUCT",                # ERROR: RESET CFSTRUCT is never given automatically
-      "command:RESET SMDS",                    # ERROR: RESET SMDS is never given automatically
-      "command:STOP SMDSCONN",                 # ERROR: STOP SMDSCONN is never given automatically
-      "command:RESET QMGR TYPE(ARCHLOG)",      # ERROR: RESET QMGR is never given automatically
-      "command:SETXCF FORCE",                  # ERROR: SETXCF FORCE is never given automatically
-      "command:RCRMQMOBJ",                     # ERROR: RCRMQMOBJ is never given automatically
-      "command:/opt/mqm/bin/rcrmqobj",         # ERROR: RCRMQOBJ is never given automatically
+      "command:DLTJRNRCV",                     # ERROR: DLTJRNRCV releases log segments
+      "command:dltjrnrcv jrnrcv(A/B)",         # ERROR: DLTJRNRCV releases log segments
+      "command:SET LOG",                       # ERROR: SET LOG releases log segments
+      "command:set log archived(S1.LOG)",      # ERROR: SET LOG releases log segments
+      "command:DLTOBJ",                        # ERROR: DLTOBJ releases log segments
+      "command:RECOVER CFSTRUCT",              # ERROR: RECOVER CFSTRUCT is never run automatically
+      "command:rec cfstruct",                  # ERROR: RECOVER CFSTRUCT is never run automatically
+      "command:RESET CFSTRUCT",                # ERROR: RESET CFSTRUCT is never run automatically
+      "command:RESET SMDS",                    # ERROR: RESET SMDS is never run automatically
+      "command:STOP SMDSCONN",                 # ERROR: STOP SMDSCONN is never run automatically
+      "command:RESET QMGR TYPE(ARCHLOG)",      # ERROR: RESET QMGR is never run automatically
+      "command:SETXCF FORCE",                  # ERROR: SETXCF FORCE is never run automatically
+      "command:RCRMQMOBJ",                     # ERROR: RCRMQMOBJ is never run automatically
+      "command:/opt/mqm/bin/rcrmqobj",         # ERROR: RCRMQOBJ is never run automatically
       "command:SBMJOB",                        # ERROR: SBMJOB runs another command
-      "command:rm",                            # ERROR: RM works on files
+      "command:rm",                            # ERROR: RM operates on files
     ]
   }
 
@@ -27,22 +27,22 @@ policy "a" {
     strategy = "conservative"
     allow = [
       "comand",                                # ERROR: did you mean "command"?
-      "delete:AMQA000001",                     # ERROR: only a command is named
-      "command:",                              # ERROR: a command has a name
-      "command:BACKUP",                        # ERROR: BACKUP of what?
+      "delete:AMQA000001",                     # ERROR: only a command takes a name
+      "command:",                              # ERROR: missing command name
+      "command:BACKUP",                        # ERROR: BACKUP has no object
       "command:BACKUP CFSTRUCT(A)",            # ERROR: name the command alone, without parameters
-      "command:BACKUP STRUCTURE",              # ERROR: BACKUP STRUCTURE is in no table
+      "command:BACKUP STRUCTURE",              # ERROR: BACKUP STRUCTURE is not on the allow-list
       "command:DISPLAY QMSTATUS",              # ERROR: DISPLAY QMSTATUS changes nothing
-      "command:rcdmqimg.exe",                  # ERROR: without its folder and ending
-      "command:CHGJRN", "command: chgjrn",     # ERROR: allowed twice: "command:CHGJRN" stands here before
-      "",                                      # ERROR: "" is not known
-      3,                                       # ERROR: wrong kind of value
+      "command:rcdmqimg.exe",                  # ERROR: without its directory or extension
+      "command:CHGJRN", "command: chgjrn",     # ERROR: duplicate capability: "command:CHGJRN" is already listed
+      "",                                      # ERROR: "" is not valid
+      3,                                       # ERROR: wrong type
     ]
   }
 
   task "journal" "kind" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    allow    = "delete" # ERROR: allow is a list, not a string
+    allow    = "delete" # ERROR: allow must be a list, not a string
   }
 }

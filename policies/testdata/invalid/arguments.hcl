@@ -1,9 +1,9 @@
 polcy "a" { # ERROR: unknown block: a file has no block "polcy"; did you mean "policy"?
 }
 
-timeout = "1h" # ERROR: unknown argument: a file has no argument "timeout"; there is none
+timeout = "1h" # ERROR: unknown argument: a file has no argument "timeout"; none is defined
 
-policy "b" { # ERROR: a policy without a task
+policy "b" { # ERROR: missing task block
   descripton = "x" # ERROR: did you mean "description"?
   task = "x"       # ERROR: not an argument: task is a block
 }
@@ -13,24 +13,24 @@ policy "c" {
 
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
-    strategy = "conservtive" # ERROR: unknown strategy: "conservtive" is not known; did you mean "conservative"?
+    strategy = "conservtive" # ERROR: unknown strategy: "conservtive" is not valid; did you mean "conservative"?
     stratgey = "x"           # ERROR: did you mean "strategy"?
-    unsaved  = "keep"        # ERROR: it is one of delete, hold, save
-    colour   = "red"         # ERROR: task has no argument "colour"; it is one of
+    unsaved  = "keep"        # ERROR: expected one of delete, hold, save
+    colour   = "red"         # ERROR: task has no argument "colour"; expected one of
     limit {                  # ERROR: task has no block "limit"; did you mean "limits"?
       max_deletes = 1
     }
   }
 }
 
-policy "d" "e" { # ERROR: wrong number of names: write policy "name" { ... }
+policy "d" "e" { # ERROR: wrong number of labels: write policy "name" { ... }
 }
 
 policy "f" {
-  task "journal" { # ERROR: wrong number of names: write task "plugin" "name" { ... }
+  task "journal" { # ERROR: wrong number of labels: write task "plugin" "name" { ... }
   }
   task "journal" "receivers" { # ERROR: missing targets # ERROR: missing strategy
-    limits "x" {               # ERROR: limits has no name
+    limits "x" {               # ERROR: limits takes no label
     }
   }
 }

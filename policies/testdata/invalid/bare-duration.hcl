@@ -1,10 +1,10 @@
-# Case 79: a duration is a string with a unit.
+# A bare number is an error: a duration must be a string with a unit.
 policy "a" {
   schedule {
     cron            = "0 2 * * *"
     timezone        = "UTC"
-    jitter          = 30    # ERROR: missing unit: a duration is a string with a unit
-    timeout         = "30"  # ERROR: missing unit: a duration is a string with a unit
+    jitter          = 30    # ERROR: missing unit: a duration must be a string with a unit
+    timeout         = "30"  # ERROR: missing unit: a duration must be a string with a unit
     catch_up_within = "-5m" # ERROR: must not be negative
   }
 

@@ -1,4 +1,4 @@
-# Case 80: a name that is taken is an error that shows both places.
+# A duplicate name is an error that shows both positions.
 policy "a" {
   description = "x"
   description = "y" # ERROR: argument set twice
@@ -7,7 +7,7 @@ policy "a" {
     strategy = "conservative"
   }
   task "archive" "receivers" { # ERROR: task defined twice: the first task "receivers" of this policy is at testdata/invalid/duplicates.hcl:5:18
-    targets  = ["ibmi/*", "ibmi/*"] # ERROR: target pattern given twice
+    targets  = ["ibmi/*", "ibmi/*"] # ERROR: duplicate target pattern
     strategy = "conservative"
   }
 }
@@ -22,11 +22,11 @@ policy "a" { # ERROR: policy defined twice: the first policy "a" is at testdata/
 queue_manager "QM1" {
   platform = "zos"
   connection "sim" {}
-  connection "sim" {} # ERROR: a second connection
+  connection "sim" {} # ERROR: duplicate connection block
 }
 
 sharing_group "QM1" { # ERROR: target defined twice: the first target "QM1" is at testdata/invalid/duplicates.hcl:22:15
-  members = ["QM1", "QM1"] # ERROR: member given twice
+  members = ["QM1", "QM1"] # ERROR: duplicate member
   connection "sim" {}
 }
 

@@ -1,4 +1,4 @@
-sharing_group "QSG1" { # ERROR: missing connection: the group has none, and its member QMA2 has no queue_manager block
+sharing_group "QSG1" { # ERROR: missing connection: the group has no connection, and its member QMA2 has no queue_manager block
   members = ["QMA1", "QMA2"]
 }
 

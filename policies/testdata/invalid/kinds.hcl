@@ -1,31 +1,31 @@
 policy "a" {
-  description = 7 # ERROR: description is a string, not a number
+  description = 7 # ERROR: description must be a string, not a number
 
   task "journal" "receivers" {
-    targets     = "ibmi/*"     # ERROR: targets is a list, not a string
+    targets     = "ibmi/*"     # ERROR: targets must be a list, not a string
     strategy    = conservative # ERROR: write it in quotes: "conservative"
-    store       = true         # ERROR: store is a string, not a bool
-    margin      = "1"          # ERROR: margin is a number, not a string
-    keep_newest = -1           # ERROR: keep_newest is between 0 and 100000
+    store       = true         # ERROR: store must be a string, not a bool
+    margin      = "1"          # ERROR: margin must be a number, not a string
+    keep_newest = -1           # ERROR: keep_newest must be between 0 and 100000
     unsaved     = null         # ERROR: null is not a value
 
     limits {
-      max_deletes = 0   # ERROR: max_deletes is between 1 and 1000000
-      max_percent = 101 # ERROR: max_percent is between 1 and 100
+      max_deletes = 0   # ERROR: max_deletes must be between 1 and 1000000
+      max_percent = 101 # ERROR: max_percent must be between 1 and 100
     }
   }
 
   task "journal" "expressions" {
-    targets  = ["ibmi/*", 7, ["x"]] # ERROR: a list holds strings, not a number # ERROR: a list holds strings, not a list
-    strategy = "${"conservative"}"  # ERROR: nothing is put into a string
-    store    = "va${"u"}lt"         # ERROR: nothing is put into a string
-    margin   = 1 + 1                # ERROR: there are no operators
-    min_age  = upper("1h")          # ERROR: no function "upper": it is one of env, file
-    unsaved  = true ? "save" : "x"  # ERROR: there are no operators
+    targets  = ["ibmi/*", 7, ["x"]] # ERROR: a list element must be a string, not a number # ERROR: a list element must be a string, not a list
+    strategy = "${"conservative"}"  # ERROR: interpolation is not supported
+    store    = "va${"u"}lt"         # ERROR: interpolation is not supported
+    margin   = 1 + 1                # ERROR: operators are not supported
+    min_age  = upper("1h")          # ERROR: unknown function "upper": expected one of env, file
+    unsaved  = true ? "save" : "x"  # ERROR: operators are not supported
 
     limits {
-      max_deletes = 1.5                  # ERROR: not a whole number
-      max_percent = 99999999999999999999 # ERROR: not a whole number
+      max_deletes = 1.5                  # ERROR: not an integer
+      max_percent = 99999999999999999999 # ERROR: not an integer
     }
     config {
       record_images = { a = 1 } # ERROR: not a plain value
@@ -35,21 +35,21 @@ policy "a" {
 
 policy "words" {
   task "journal" "receivers" {
-    targets     = ibmi         # ERROR: targets is a list of strings: targets = ["..."]
+    targets     = ibmi         # ERROR: targets must be a list of strings: targets = ["..."]
     strategy    = conservative # ERROR: write it in quotes: "conservative"
-    keep_newest = three        # ERROR: keep_newest is a number, written in digits: keep_newest = 3
-    min_age     = week         # ERROR: a duration is a string with a unit
+    keep_newest = three        # ERROR: keep_newest must be a number, for example keep_newest = 3
+    min_age     = week         # ERROR: a duration must be a string with a unit
 
     limits {
-      max_deletes = few # ERROR: max_deletes is a number, written in digits
+      max_deletes = few # ERROR: max_deletes must be a number, for example
     }
     config {
-      level = high # ERROR: a string is written in quotes, a number in digits
+      level = high # ERROR: write a string in quotes, or a number in digits
     }
   }
 }
 
 store "words" {
   kind            = "external"
-  same_filesystem = yes # ERROR: same_filesystem is true or false
+  same_filesystem = yes # ERROR: same_filesystem must be true or false
 }

@@ -1,11 +1,11 @@
 policy "a" {
   schedule { # ERROR: missing cron
     timezone = "Europe/Berlni" # ERROR: unknown time zone: "Europe/Berlni" is not in the time zone database
-    mode     = "aply"          # ERROR: unknown mode: "aply" is not known; did you mean "apply"?
-    catch_up = "twice"         # ERROR: it is one of once, skip
-    overlap  = "wait"          # ERROR: it is one of queue, skip
+    mode     = "aply"          # ERROR: unknown mode: "aply" is not valid; did you mean "apply"?
+    catch_up = "twice"         # ERROR: expected one of once, skip
+    overlap  = "wait"          # ERROR: expected one of queue, skip
   }
-  schedule { # ERROR: a second schedule: the first is at
+  schedule { # ERROR: duplicate schedule block: the first is at
     cron = "0 3 * * *"
   }
 
@@ -13,10 +13,10 @@ policy "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
     schedule {
-      cron            = "TZ=UTC" # ERROR: not a schedule: no zone in the expression
+      cron            = "TZ=UTC" # ERROR: invalid schedule: no zone in the expression
       timezone        = "UTC"
       catch_up        = "skip"
-      catch_up_within = "6h" # ERROR: without effect
+      catch_up_within = "6h" # ERROR: argument has no effect
     }
   }
 
@@ -24,7 +24,7 @@ policy "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
     schedule {
-      cron     = 0 # ERROR: cron is a string, not a number
+      cron     = 0 # ERROR: cron must be a string, not a number
       timezone = "Local" # ERROR: unknown time zone
     }
   }
@@ -42,7 +42,7 @@ policy "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
     schedule {
-      cron     = "TZ=UTC 0 2 * * *" # ERROR: not a schedule: no zone in the expression
+      cron     = "TZ=UTC 0 2 * * *" # ERROR: invalid schedule: no zone in the expression
       timezone = "Berlin"           # ERROR: unknown time zone
     }
   }
@@ -51,8 +51,8 @@ policy "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
     schedule {
-      cron     = "TZ=UTC 0 2 * * *" # ERROR: not a schedule: no zone in the expression
-      timezone = 2                  # ERROR: timezone is a string, not a number
+      cron     = "TZ=UTC 0 2 * * *" # ERROR: invalid schedule: no zone in the expression
+      timezone = 2                  # ERROR: timezone must be a string, not a number
     }
   }
 }

@@ -1,17 +1,17 @@
-store "a" { # ERROR: missing path: say where the save files are kept once they are fetched
+store "a" { # ERROR: missing path: specify the directory for the fetched save files
   kind = "savf"
 }
 
-store "b" { # ERROR: missing path: say where the manifests are kept
+store "b" { # ERROR: missing path: specify the directory for the manifests
   kind = "command"
 }
 
 store "c" {
   kind = "external"
-  path = "/vault" # ERROR: an external store keeps nothing: the site saves
+  path = "/vault" # ERROR: an external store has no path: the site's own backups hold the copies
 }
 
 store "d" {
   kind = "savf"
-  path = "" # ERROR: a path is not empty
+  path = "" # ERROR: a path must not be empty
 }

@@ -1,4 +1,4 @@
-store "a" { # ERROR: a directory has to be named
+store "a" { # ERROR: specify the directory for the copies
   kind           = "directory"
   same_filesytem = true # ERROR: did you mean "same_filesystem"?
 }
@@ -7,11 +7,11 @@ store "b" { # ERROR: missing kind
 }
 
 store "c" {
-  kind            = "tape" # ERROR: unknown kind: "tape" is not known
-  same_filesystem = "yes"  # ERROR: same_filesystem is a bool, not a string
+  kind            = "tape" # ERROR: unknown kind: "tape" is not valid
+  same_filesystem = "yes"  # ERROR: same_filesystem must be a bool, not a string
 }
 
-store "../d" { # ERROR: not a name
+store "../d" { # ERROR: invalid name
   kind = "external"
 }
 
@@ -24,6 +24,6 @@ policy "p" {
   task "journal" "two" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    unsaved  = "save" # ERROR: nowhere to save to
+    unsaved  = "save" # ERROR: missing store
   }
 }

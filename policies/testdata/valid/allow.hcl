@@ -1,10 +1,10 @@
-# What tasks let their plugins do, beyond or below what is usual.
+# Tasks that allow more or less than their plugin's default.
 policy "structures" {
   task "strict" "backups" {
     targets  = ["zos/*"]
     strategy = "conservative"
     allow = [
-      "custom", "command:bac cfstruct", # written in full, in one order
+      "custom", "command:bac cfstruct", # normalised and sorted
       "alert",
     ]
     config {

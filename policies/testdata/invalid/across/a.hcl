@@ -1,4 +1,4 @@
-# Case 80, across files.
+# Duplicate names across files.
 policy "orders" {
   task "journal" "receivers" {
     targets  = ["ibmi/*"]

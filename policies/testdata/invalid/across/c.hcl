@@ -1,3 +1,3 @@
-# A file of mistakes does not hide those of the others.
+# Errors in one file do not hide those in others.
 queue_manager "QM1" { # ERROR: missing platform # ERROR: missing connection
 }

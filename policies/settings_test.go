@@ -18,7 +18,7 @@ func TestDecodeConfig(t *testing.T) {
 	}
 	if !v.Bool("record_images") || v.Duration("image_within") != 90*time.Minute || v.Int("space") != 10<<30 ||
 		!slices.Equal(v.Strings("objects"), []string{"ORDERS.*", "PAY.*"}) || v.String("password") != testSecret {
-		t.Error("the settings did not arrive as written")
+		t.Error("decoded settings differ from the file")
 	}
 	// A task without a config block has the defaults.
 	v, err = DecodeConfig(p.Tasks[1].Config, testChecks().Plugins["journal"])
@@ -26,29 +26,29 @@ func TestDecodeConfig(t *testing.T) {
 		t.Errorf("default %v, %v; want 1h", v.Duration("image_within"), err)
 	}
 	if v, err = DecodeConfig(Settings{}, schema.Schema{}); err != nil || len(v.Settings()) != 0 {
-		t.Errorf("nothing decodes to %v, %v", v.Settings(), err)
+		t.Errorf("empty settings decode to %v, %v", v.Settings(), err)
 	}
 }
 
-// Case 41: EXCLINT is 30 to 600 seconds.
+// EXCLINT must be 30 to 600 seconds.
 func TestDecodeConfigBounds(t *testing.T) {
 	exclint := schema.Schema{Fields: []schema.Field{
 		{Name: "exclint", Kind: schema.Duration, Min: int64(30 * time.Second), Max: int64(10 * time.Minute)},
 	}}
-	for written, want := range map[string]time.Duration{"10s": 0, "15m": 0, "30s": 30 * time.Second, "10m": 600 * time.Second} {
-		settings := Settings{what: "config", arguments: []setting{{name: "exclint", value: value{kind: textValue, text: written}}}}
+	for text, want := range map[string]time.Duration{"10s": 0, "15m": 0, "30s": 30 * time.Second, "10m": 600 * time.Second} {
+		settings := Settings{blockType: "config", arguments: []setting{{name: "exclint", value: value{kind: stringValue, text: text}}}}
 		v, err := DecodeConfig(settings, exclint)
 		if (err == nil) != (want > 0) || v.Duration("exclint") != want {
-			t.Errorf("exclint = %q: %v, %v; want %v", written, v.Duration("exclint"), err, want)
+			t.Errorf("exclint = %q: %v, %v; want %v", text, v.Duration("exclint"), err, want)
 		}
 		var ds Diagnostics
 		if err != nil && !errors.As(err, &ds) {
-			t.Errorf("exclint = %q: %T, want Diagnostics", written, err)
+			t.Errorf("exclint = %q: %T, want Diagnostics", text, err)
 		}
 	}
 }
 
-func TestComplain(t *testing.T) {
+func TestLocateDiagnostics(t *testing.T) {
 	p, _ := loadValid(t).Policy("orders")
 	got := map[string]string{}
 	for _, d := range Complain(p.Tasks[0], []Complaint{
@@ -67,6 +67,6 @@ func TestComplain(t *testing.T) {
 		"level: a default":                     ":32:5",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("places (-want +got):\n%s", diff)
+		t.Errorf("positions (-want +got):\n%s", diff)
 	}
 }

@@ -10,9 +10,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// writeFiles makes a configuration directory.
+// writeFiles creates a configuration directory.
 func writeFiles(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -42,7 +44,7 @@ func TestPluginSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := PluginSettings{
-		Directory:  filepath.Join(dir, "plugins"), // relative to the file that says it, as a store's path is
+		Directory:  filepath.Join(dir, "plugins"), // relative to the configuration file
 		StartLimit: 20 * time.Second, CallLimit: time.Hour, StopLimit: 500 * time.Millisecond,
 		Memory: 1 << 30, Questions: 5000, Message: 8 << 20, Plan: 100 << 20, LogRate: 50,
 	}
@@ -51,8 +53,7 @@ func TestPluginSettings(t *testing.T) {
 	}
 }
 
-// Without a block there is no directory: not that of the configuration, and
-// never the working directory.
+// The plugin directory has no default; in particular it is never the working directory.
 func TestNoPluginSettings(t *testing.T) {
 	c, err := Load(testChecks(), writeFiles(t, map[string]string{"a.hcl": "plugins {\n}\n"}))
 	if err != nil || c.Plugins.Directory != "" {
@@ -63,7 +64,7 @@ func TestNoPluginSettings(t *testing.T) {
 	}
 }
 
-// There is one plugins block in all files of a configuration together.
+// Only one plugins block is allowed across all files.
 func TestPluginSettingsTwice(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"a.hcl": "plugins {\n}\n", "b.hcl": "\nplugins {\n}\n"})
 	_, err := Load(testChecks(), dir)
@@ -73,8 +74,8 @@ func TestPluginSettingsTwice(t *testing.T) {
 	}
 }
 
-// A file beside the configuration can't say where plugins are: it may be
-// anybody's.
+// A policy file outside the configuration is untrusted and must not set the plugin
+// directory.
 func TestPluginSettingsInPolicyFile(t *testing.T) {
 	c, err := Load(testChecks(), t.TempDir())
 	if err != nil {
@@ -97,16 +98,15 @@ policy "p" {
 	}
 }
 
-// The lock file lies beside policy files and is none.
-func TestLoadPassesOverTheLock(t *testing.T) {
+func TestLoadSkipsLockFile(t *testing.T) {
 	dir := writeFiles(t, map[string]string{LockName: "plugin \"fdc\" {\n"})
 	if _, err := Load(testChecks(), dir); err != nil {
 		t.Error(err)
 	}
 }
 
-// A task may name a plugin that is locked, though nobody knows its settings
-// yet; of one that is in no list the message says what is to be done.
+// A task may use a locked plugin although its schema is unknown. For an unlisted plugin,
+// the error says how to add it.
 func TestLockedPluginIsKnown(t *testing.T) {
 	task := func(plugin string) string {
 		return writeFiles(t, map[string]string{"p.hcl": `policy "p" {
@@ -135,5 +135,51 @@ func TestLockedPluginIsKnown(t *testing.T) {
 		if !errors.As(err, &ds) || len(ds) != 1 || ds[0].Line != 2 || !strings.Contains(ds[0].Detail, want) {
 			t.Errorf("%s: %v, want %q", plugin, err, want)
 		}
+	}
+}
+
+// Relative paths are resolved against the file for every kind, and errors from
+// Checks.Store are reported at the store.
+func TestStorePathAndCheck(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "stores.hcl")
+	text := `store "vault" {
+  kind = "directory"
+  path = "vault"
+}
+
+store "tape" {
+  kind = "command"
+  path = "/var/tape"
+}
+
+store "brms" {
+  kind = "external"
+}
+`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	checks := Checks{Stores: map[string]schema.Schema{"directory": {}, "command": {}, "external": {}}}
+	var checked []string
+	checks.Store = func(s Store) error { checked = append(checked, s.Name); return nil }
+	c, err := Load(checks, dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"vault": filepath.Join(dir, "vault"), "tape": "/var/tape", "brms": ""} {
+		if s, ok := c.Store(name); !ok || s.Path != want {
+			t.Errorf("store %s: path %q, want %q", name, s.Path, want)
+		}
+	}
+	if got := strings.Join(checked, " "); got != "vault tape" { // an external store has nothing to check
+		t.Errorf("checked stores %q", got)
+	}
+
+	checks.Store = func(s Store) error { return errors.New("no such program") }
+	_, err = Load(checks, dir)
+	var ds Diagnostics
+	if !errors.As(err, &ds) || len(ds) != 2 || ds[0].Line != 1 || !strings.Contains(ds[1].String(), "stores.hcl:6:") || !strings.Contains(ds[1].Detail, "no such program") {
+		t.Errorf("diagnostics %v", ds)
 	}
 }

@@ -1,0 +1,336 @@
+package policies
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Describe explains a policy in English for review: what each task keeps, saves and may
+// delete, when, on which targets and within which limits, and its recovery guarantees.
+func Sentence /*rename:Sentence:Describe*/ (p Policy) string {
+	var b strings.Builder
+	origin := ""
+	if p.Bundled {
+		origin = " (bundled)"
+	}
+	fmt.Fprintf(&b, "Policy %q%s", p.Name, origin)
+	if p.Description != "" {
+		fmt.Fprintf(&b, ": %s", p.Description)
+	}
+	b.WriteString("\n")
+	for _, t := range p.Tasks {
+		w := describer{t, t.segmentNoun()}
+		fmt.Fprintf(&b, "\nTask %q runs plugin %s on targets %s.\n", t.Name, t.Plugin, strings.Join(t.Targets, ", "))
+		lines := []string{w.retention(), w.extraRetention(), w.deletion(), w.limits(), w.logManagement(), w.capabilities(), p.ScheduleOf(t).describe(), w.config(), w.guarantees()}
+		if about, ok := groupPluginDescriptions[t.Plugin]; ok { // strategies apply only to logs
+			lines = []string{about, w.capabilities(), p.ScheduleOf(t).describe(), w.config()}
+		} else if t.isZOSArchiveTask() {
+			lines = []string{w.zosArchiveLogs(), w.extraRetention(), p.ScheduleOf(t).describe(), w.config()}
+		} else if t.Allow.Has(Capability{Kind: AllowDeleteArchiveLogs}) || t.Allow.Has(Capability{Kind: AllowMigrateArchiveLogs}) {
+			lines = append(lines, w.zosArchiveLogs())
+		}
+		for _, line := range lines {
+			if line != "" {
+				b.WriteString(line + "\n")
+			}
+		}
+	}
+	return b.String()
+}
+
+// groupPluginDescriptions describes the plugins that maintain queue-sharing group
+// resources other than logs.
+var groupPluginDescriptions = map[string]string{
+	"cfbackup": "It reports for each coupling facility structure whether RECOVER CFSTRUCT would " +
+		"work now, and backs up the eligible structures that are due, on the group's " +
+		"designated member. It never recovers a structure and deletes nothing.",
+	"smdsexpand": "It reports the usage, remaining extents and forecast of each shared message " +
+		"data set, and recommends actions. It never deletes or shrinks a data set.",
+}
+
+// isZOSArchiveTask reports whether the task manages only z/OS archive logs.
+func (t Task) isZOSArchiveTask() bool {
+	return t.Plugin == archivePlugin && len(t.Targets) > 0 &&
+		!slices.ContainsFunc(t.Targets, func(target string) bool { return !strings.HasPrefix(target, zosPatternPrefix) })
+}
+
+const zosPatternPrefix = "zos/"
+
+// zosArchiveLogs describes what the task does with z/OS archive logs.
+func (w describer) zosArchiveLogs() string {
+	kept, verb, optIn := "the retained backups plus one spare", "delete", AllowDeleteArchiveLogs
+	switch w.Strategy {
+	case recovery.FastStartup:
+		verb, optIn = "migrate", AllowMigrateArchiveLogs
+	case recovery.Aggressive:
+		kept = "the retained backups, with no spare"
+	}
+	text := fmt.Sprintf("It reports the archive logs of queue-sharing groups that no member needs for "+
+		"restart, structure recovery or recovery from a noted page set backup (%s). ", kept)
+	if w.Allow.Has(Capability{Kind: optIn}) {
+		text += fmt.Sprintf("An apply run %sS them, one copy of each per run.", strings.ToUpper(verb))
+	} else {
+		text += fmt.Sprintf("It writes jobs that %s them, one copy of each per run. A run does NOT %s them unless the task has %s.", verb, verb, Actions(optIn))
+	}
+	if n := w.Limits.MaxDeletes; n > 0 {
+		text += fmt.Sprintf(" The limit per run is %d data sets per member.", n)
+	}
+	return text
+}
+
+// describer writes the sentences about one task.
+type describer struct {
+	Task
+	// the platform's term for a segment
+	noun string
+}
+
+// segmentNoun returns the platform's term for the segments that the plugin manages.
+func (t Task) segmentNoun() string {
+	switch t.Plugin {
+	case "journal":
+		return "receiver"
+	case archivePlugin:
+		return "extent"
+	}
+	return "segment"
+}
+
+// archivePlugin is the plugin that manages log extents.
+const archivePlugin = "archive"
+
+// isReportOnly reports whether the task only reports what it would delete.
+func (w describer) isReportOnly() bool {
+	return w.Plugin == archivePlugin && w.Strategy == recovery.Aggressive
+}
+
+// logManagement describes how LogManagement in qm.ini affects a task on log extents.
+func (w describer) logManagement() string {
+	if w.Plugin != archivePlugin {
+		return ""
+	}
+	archived := "the task has no store, so no extent is archived or removed."
+	if w.Store != "" {
+		archived = fmt.Sprintf("each complete extent, needed or not, is saved in store %q and reported as archived.", w.Store)
+	}
+	removes := "It deletes extents only if qm.ini has LogManagement=Manual."
+	if w.isReportOnly() {
+		removes = "It deletes NO extents: with LogManagement=Manual in qm.ini, eligible extents are only reported."
+	}
+	return removes + " With LogManagement=Archive the queue manager removes extents once they are reported as archived: " + archived +
+		" With LogManagement=Automatic or a REPLICATED log, the queue " +
+		"manager manages its extents and the task only monitors them."
+}
+
+// retention describes what the strategy keeps on the system.
+func (w describer) retention() string {
+	saved := "would have to be saved first; the task has no store, so it is kept."
+	if w.Store != "" {
+		saved = fmt.Sprintf("is saved in store %q and then deleted.", w.Store)
+	}
+	switch w.Strategy {
+	case recovery.FastStartup:
+		return fmt.Sprintf("It keeps every %s from the restart point on. An older one that is still needed for media recovery %s", w.noun, saved)
+	case recovery.Aggressive:
+		if w.isReportOnly() {
+			return fmt.Sprintf("It would keep only the current %s. This is never applied: a running "+
+				"queue manager needs all of its restart log on the system.", w.noun)
+		}
+		return fmt.Sprintf("It keeps only the current %s. Any other that is still needed for recovery %s", w.noun, saved)
+	default:
+		return fmt.Sprintf("It keeps every %s from the older of the restart point and the media recovery point on.", w.noun)
+	}
+}
+
+// extraRetention describes what is kept in addition to the required range.
+func (w describer) extraRetention() string {
+	var more []string
+	if w.Margin > 0 {
+		more = append(more, fmt.Sprintf("the %d before the required range", w.Margin))
+	}
+	if w.KeepNewest > 0 {
+		more = append(more, fmt.Sprintf("the newest %d", w.KeepNewest))
+	}
+	if w.MinAge > 0 {
+		more = append(more, "any that has been unneeded for less than "+formatDuration(w.MinAge))
+	}
+	if len(more) == 0 {
+		return ""
+	}
+	return "It also keeps " + strings.Join(more, ", and ") + "."
+}
+
+// deletion describes what happens to segments that are no longer needed.
+func (w describer) deletion() string {
+	if w.isReportOnly() {
+		return ""
+	}
+	if w.deletesNothing() {
+		return fmt.Sprintf("It deletes no %s: its plugin is not allowed to plan deletions.", w.noun)
+	}
+	text := fmt.Sprintf("%s that is not needed for recovery is eligible for deletion, oldest first. If it was never saved, it ", w.capitalizedNoun())
+	switch w.Unsaved {
+	case recovery.SaveUnsaved:
+		return text + fmt.Sprintf("is saved in store %q before it is deleted.", w.Store)
+	case recovery.DeleteUnsaved:
+		return text + "is deleted WITHOUT A COPY."
+	default:
+		return text + "is kept until the site has saved it."
+	}
+}
+
+// capitalizedNoun returns the noun with its article, to start a sentence.
+func (w describer) capitalizedNoun() string {
+	if strings.ContainsRune("aeiou", rune(w.noun[0])) {
+		return "An " + w.noun
+	}
+	return "A " + w.noun
+}
+
+func (w describer) deletesNothing() bool { return !w.Allow.Has(Capability{Kind: AllowDelete}) }
+
+// limits describes how much one run may delete.
+func (w describer) limits() string {
+	if w.isReportOnly() || w.deletesNothing() {
+		return ""
+	}
+	count, percent := "There is no limit on deletions per run", "."
+	if n := w.Limits.MaxDeletes; n > 0 {
+		count = fmt.Sprintf("One run deletes at most %d of them", n)
+	}
+	if n := w.Limits.MaxPercent; n > 0 {
+		percent = fmt.Sprintf("; if more than %d%% of those on the system are eligible, it deletes none.", n)
+	} else if w.Limits.MaxDeletes > 0 {
+		percent = ", with no percentage limit."
+	}
+	return count + percent
+}
+
+// capabilities describes the actions that the plugin may plan.
+func (w describer) capabilities() string {
+	if len(w.Allow) == 0 {
+		return "Its plugin is read-only: a plan with any action is rejected."
+	}
+	var parts []string
+	for _, c := range w.Allow {
+		switch {
+		case c.Kind == AllowCustom:
+		case c.Verb != "":
+			parts = append(parts, string(c.Verb))
+		case c.Kind == AllowCommand:
+			parts = append(parts, "ANY CHANGE COMMAND")
+		default:
+			parts = append(parts, c.Kind)
+		}
+	}
+	text := ""
+	if len(parts) > 0 {
+		text = "Its plugin may plan " + strings.Join(parts, ", ") + "; a plan with any other action is rejected entirely."
+	}
+	if w.Allow.Has(Capability{Kind: AllowCustom}) {
+		text = strings.TrimPrefix(text+" Its plugin may EXECUTE ITS OWN ACTIONS (custom): the deletion guard cannot check them.", " ")
+	}
+	return text
+}
+
+// config lists the plugin's settings as written.
+func (w describer) config() string {
+	var settings []string
+	for _, argument := range w.Config.arguments {
+		settings = append(settings, argument.name+" = "+argument.value.canonical())
+	}
+	if len(settings) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Plugin settings: %s.", strings.Join(settings, ", "))
+}
+
+// guarantees describes the recovery guarantees.
+func (w describer) guarantees() string {
+	guarantees := w.Strategy.Promised()
+	if w.isReportOnly() {
+		return "Because it deletes nothing, it does not affect recovery."
+	}
+	readiness := func(r recovery.Recovery) string {
+		if r.Ready == recovery.AtOnce {
+			return "can begin immediately"
+		}
+		return fmt.Sprintf("waits until %ss are restored from the store", w.noun)
+	}
+	return fmt.Sprintf("After a failure: a restart %s; media recovery of a damaged object "+
+		"%s; a restart with damage to an object needed at start-up %s.",
+		readiness(guarantees.Restart), readiness(guarantees.Rebuild), readiness(guarantees.StartUpDamage))
+}
+
+// oneLine collapses white space, including the newlines of a heredoc.
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// describe explains when a task runs and whether it applies its plan.
+func (s *Schedule) describe() string {
+	if s == nil {
+		return "It has no schedule and runs only when started manually."
+	}
+	mode := "in plan mode: a scheduled run changes nothing"
+	if s.Mode == Apply {
+		mode = "and APPLIES its plan: it deletes unattended"
+	}
+	return fmt.Sprintf("It runs %s (%s) %s. %s %s It times out after %s.",
+		describeCron(s.Cron), s.Timezone, mode, s.describeDelay(), s.describeOverlap(), formatDuration(s.Timeout))
+}
+
+// describeDelay explains jitter and catch-up.
+func (s *Schedule) describeDelay() string {
+	text := "Missed runs are skipped."
+	if s.CatchUp == Once {
+		text = fmt.Sprintf("Missed runs are replaced by one catch-up run, at most %s late.", formatDuration(s.CatchUpWithin))
+	}
+	if s.Jitter > 0 {
+		text = fmt.Sprintf("The start is delayed by up to %s. ", formatDuration(s.Jitter)) + text
+	}
+	return text
+}
+
+func (s *Schedule) describeOverlap() string {
+	if s.Overlap == QueueRun {
+		return "If the previous run is still active, the new run waits for it."
+	}
+	return "If the previous run is still active, the new run is skipped."
+}
+
+var weekdays = [...]string{"Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"}
+
+// describeCron translates simple cron expressions into English and quotes any other.
+func describeCron(expression string) string {
+	fields := strings.Fields(expression)
+	quoted := fmt.Sprintf("on the schedule %q", expression)
+	if len(fields) != 5 || fields[2] != "*" || fields[3] != "*" {
+		return quoted
+	}
+	if step, ok := strings.CutPrefix(fields[0], "*/"); ok && fields[1] == "*" && fields[4] == "*" {
+		if n, err := strconv.Atoi(step); err == nil && n > 0 && 60%n == 0 {
+			return fmt.Sprintf("every %d minutes", n)
+		}
+		return quoted
+	}
+	if fields[0] == "0" && fields[1] == "*" && fields[4] == "*" {
+		return "every hour"
+	}
+	minute, err1 := strconv.Atoi(fields[0])
+	hour, err2 := strconv.Atoi(fields[1])
+	if err1 != nil || err2 != nil || minute < 0 || hour < 0 {
+		return quoted
+	}
+	days := "day"
+	if fields[4] != "*" {
+		n, err := strconv.Atoi(fields[4])
+		if err != nil || n < 0 || n >= len(weekdays) {
+			return quoted
+		}
+		days = weekdays[n]
+	}
+	return fmt.Sprintf("every %s at %02d:%02d", days, hour, minute)
+}

@@ -1,0 +1,223 @@
+package policies
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// property is an effective setting of a policy: its path, and its value in policy syntax
+// with defaults applied. The properties define a policy's meaning and exclude formatting,
+// comments, order, name and description.
+type property struct{ path, value string }
+
+const none = "none" // marks an unset value; never quoted
+
+// properties returns the policy's properties, sorted by path. A schedule is attributed to
+// each task that uses it, wherever it is written.
+func (p Policy) properties() []property {
+	var all []property
+	for _, t := range p.Tasks {
+		prefix := fmt.Sprintf("task %q ", t.Name)
+		for _, f := range append(t.properties(), p.ScheduleOf(t).properties()...) {
+			all = append(all, property{prefix + f.path, f.value})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b property) int { return strings.Compare(a.path, b.path) })
+	return all
+}
+
+func (t Task) properties() []property {
+	targets := slices.Clone(t.Targets)
+	slices.Sort(targets)
+	all := []property{
+		{"plugin", strconv.Quote(t.Plugin)},
+		{"targets", quoteAll(slices.Compact(targets))},
+		{"strategy", strconv.Quote(t.Strategy.String())},
+		{"store", quoteOrNone(t.Store)},
+		{"margin", strconv.Itoa(t.Margin)},
+		{"keep_newest", strconv.Itoa(t.KeepNewest)},
+		{"min_age", strconv.Quote(formatDuration(t.MinAge))},
+		{"unsaved", strconv.Quote(t.Unsaved.String())},
+		{"limits max_deletes", countOrNone(t.Limits.MaxDeletes)},
+		{"limits max_percent", countOrNone(t.Limits.MaxPercent)},
+	}
+	if t.TrustErrorLog { // omitted by default, so that existing digests do not change
+		all = append(all, property{"trust_error_log", "true"})
+	}
+	if !t.Allow.equivalent(t.defaultAllow) { // likewise
+		all = append(all, property{"allow", t.Allow.canonical()})
+	}
+	for _, argument := range t.Config.arguments {
+		all = append(all, property{"config " + argument.name, argument.value.canonical()})
+	}
+	return all
+}
+
+func (s *Schedule) properties() []property {
+	if s == nil {
+		return []property{{"schedule", none}}
+	}
+	within := none
+	if s.CatchUp == Once {
+		within = strconv.Quote(formatDuration(s.CatchUpWithin))
+	}
+	return []property{
+		{"schedule", strconv.Quote(strings.Join(strings.Fields(s.Cron), " "))},
+		{"schedule timezone", strconv.Quote(s.Timezone)},
+		{"schedule mode", strconv.Quote(string(s.Mode))},
+		{"schedule catch_up", strconv.Quote(string(s.CatchUp))},
+		{"schedule catch_up_within", within},
+		{"schedule overlap", strconv.Quote(string(s.Overlap))},
+		{"schedule jitter", strconv.Quote(formatDuration(s.Jitter))},
+		{"schedule timeout", strconv.Quote(formatDuration(s.Timeout))},
+	}
+}
+
+// canonical returns v in policy syntax. A secret is shown as its env or file call,
+// because a digest of its value would allow guessing attacks.
+func (v value) canonical() string {
+	switch v.kind {
+	case stringValue:
+		return strconv.Quote(v.text)
+	case numberValue:
+		return strconv.FormatInt(v.number, 10)
+	case boolValue:
+		return strconv.FormatBool(v.flag)
+	case listValue:
+		return quoteAll(v.strings())
+	case secretValue:
+		return v.secret.From()
+	default:
+		return none
+	}
+}
+
+func quoteAll(words []string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = strconv.Quote(word)
+	}
+	return "[" + strings.Join(quoted, ", ") + "]"
+}
+
+func quoteOrNone(word string) string {
+	if word == "" {
+		return none
+	}
+	return strconv.Quote(word)
+}
+
+func countOrNone(n int) string {
+	if n == 0 {
+		return none
+	}
+	return strconv.Itoa(n)
+}
+
+// Digest returns the hexadecimal SHA-256 of the policy's meaning. Two policies have the
+// same digest exactly when [Diff] is empty: formatting, comments, order, explicit
+// defaults, name and description do not matter. Config settings are hashed as written,
+// since only the plugin knows their defaults; a secret is hashed by its variable or file
+// name.
+func Digest(p Policy) string {
+	h := sha256.New()
+	io.WriteString(h, "mqhk.policy/v1\n")
+	for _, f := range p.properties() {
+		fmt.Fprintf(h, "%s = %s\n", f.path, f.value)
+	}
+	return hex.EncodeToString(h.Sum(nil))
+}
+
+// Diff returns the semantic differences between two policies, one line per setting: `task
+// "receivers" unsaved: "hold" -> "save"`. Differences in recovery guarantees get their
+// own lines. Names and descriptions are ignored. The result is empty for equivalent
+// policies.
+func Diff(a, b Policy) []string {
+	before, after := tasksByName(a), tasksByName(b)
+	names := slices.Collect(maps.Keys(before))
+	for name := range after {
+		if _, both := before[name]; !both {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	var lines []string
+	for _, name := range names {
+		taskA, inA := before[name]
+		taskB, inB := after[name]
+		if inA && inB {
+			lines = append(lines, diffTask(name, propertiesByPath(a, taskA), propertiesByPath(b, taskB))...)
+			lines = append(lines, diffTask(name, guarantees(taskA), guarantees(taskB))...)
+		} else {
+			lines = append(lines, fmt.Sprintf("task %q: %s -> %s", name, describeTask(taskA, inA), describeTask(taskB, inB)))
+		}
+	}
+	return lines
+}
+
+// diffTask compares the properties of two tasks with the same name.
+func diffTask(name string, before, after map[string]string) []string {
+	all := maps.Clone(before)
+	maps.Copy(all, after)
+	var lines []string
+	for _, path := range slices.Sorted(maps.Keys(all)) {
+		from, to := orNone(before, path), orNone(after, path)
+		if from != to {
+			lines = append(lines, fmt.Sprintf("task %q %s: %s -> %s", name, path, from, to))
+		}
+	}
+	return lines
+}
+
+// propertiesByPath returns the properties of a task and its schedule.
+func propertiesByPath(p Policy, t Task) map[string]string {
+	all := map[string]string{}
+	for _, f := range append(t.properties(), p.ScheduleOf(t).properties()...) {
+		all[f.path] = f.value
+	}
+	all["allow"] = t.Allow.canonical() // include the default, which is more informative than "none"
+	return all
+}
+
+// guarantees returns the recovery guarantees of the task's strategy.
+func guarantees(t Task) map[string]string {
+	promised := t.Strategy.Promised()
+	if t.isZOSArchiveTask() { // logs needed for recovery are kept under every strategy
+		promised = recovery.Conservative.Promised()
+	}
+	return map[string]string{
+		"recovery guarantee for a restart":                      promised.Restart.Ready.String(),
+		"recovery guarantee for media recovery":                 promised.Rebuild.Ready.String(),
+		"recovery guarantee for a restart with start-up damage": promised.StartUpDamage.Ready.String(),
+	}
+}
+
+func tasksByName(p Policy) map[string]Task {
+	tasks := make(map[string]Task, len(p.Tasks))
+	for _, t := range p.Tasks {
+		tasks[t.Name] = t
+	}
+	return tasks
+}
+
+func describeTask(t Task, exists bool) string {
+	if !exists {
+		return none
+	}
+	return "plugin " + strconv.Quote(t.Plugin)
+}
+
+func orNone(values map[string]string, path string) string {
+	if value, ok := values[path]; ok {
+		return value
+	}
+	return none
+}

@@ -1,0 +1,92 @@
+package policies
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+func TestDiff(t *testing.T) {
+	b := Bundled(testChecks())
+	golden(t, "diff.txt", strings.Join(Diff(b[0], b[1]), "\n")+"\n")
+	orders, _ := loadValid(t).Policy("orders")
+	want := `task "by-hand": none -> plugin "journal"`
+	if got := Diff(b[0], orders); !slices.Contains(got, want) {
+		t.Errorf("Diff = %q, missing %q", got, want)
+	}
+}
+
+// drawArguments generates a task's arguments in policy syntax.
+func drawArguments(t *rapid.T) map[string]string {
+	all := map[string]string{
+		"targets":     rapid.SampledFrom([]string{`["ibmi/*"]`, `["ibmi/A", "zos/*"]`}).Draw(t, "targets"),
+		"strategy":    rapid.SampledFrom([]string{`"conservative"`, `"fast-startup"`, `"aggressive"`}).Draw(t, "strategy"),
+		"margin":      fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "margin")),
+		"keep_newest": fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "keep_newest")),
+		"min_age":     rapid.SampledFrom([]string{`"0s"`, `"1d"`, `"1h"`}).Draw(t, "min_age"),
+		"unsaved":     rapid.SampledFrom([]string{`"hold"`, `"delete"`}).Draw(t, "unsaved"),
+	}
+	return all
+}
+
+// drawSource generates one of the many equivalent ways to write a policy.
+func drawSource(t *rapid.T, arguments map[string]string) string {
+	names := rapid.Permutation(slices.Sorted(maps.Keys(arguments))).Draw(t, "order")
+	space := func() string { return rapid.SampledFrom([]string{"", " ", "\t", "   "}).Draw(t, "space") }
+	newline := rapid.SampledFrom([]string{"\n", "\r\n", "\n\n", " # a comment\n", " // another\r\n"})
+	defaults := map[string]string{"margin": "0", "keep_newest": "0", "min_age": `"0s"`, "unsaved": `"hold"`}
+	var b strings.Builder
+	b.WriteString("policy \"p\"" + space() + "{" + newline.Draw(t, "newline") + "task \"journal\" \"t\"" + " {\n")
+	for _, name := range names {
+		value := arguments[name]
+		if value == defaults[name] && rapid.Bool().Draw(t, "left out") {
+			continue
+		}
+		value = strings.ReplaceAll(value, `"1d"`, rapid.SampledFrom([]string{`"1d"`, `"24h"`, `"1440m"`}).Draw(t, "day"))
+		value = strings.ReplaceAll(value, `["ibmi/A", "zos/*"]`, rapid.SampledFrom([]string{`["ibmi/A", "zos/*"]`, `["zos/*","ibmi/A",]`}).Draw(t, "list"))
+		b.WriteString(space() + name + space() + "=" + space() + value + newline.Draw(t, "newline"))
+	}
+	b.WriteString("}\n}\n")
+	return b.String()
+}
+
+func mustParsePolicy(t *rapid.T, text string) Policy {
+	s, problem := newSource("p.hcl", []byte(text))
+	if problem != nil {
+		t.Fatal(problem)
+	}
+	var ds Diagnostics
+	r := &reader{ds: &ds, config: &Configuration{}}
+	if r.readFile(s); len(ds) > 0 || len(r.config.Policies) != 1 {
+		t.Fatalf("%v\n%s", ds, text)
+	}
+	return r.config.Policies[0]
+}
+
+// The digest is independent of formatting, and differs exactly when Diff is not empty.
+func TestDigestMatchesDiff(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		a, b := drawArguments(t), drawArguments(t)
+		first, reformatted, other := mustParsePolicy(t, drawSource(t, a)), mustParsePolicy(t, drawSource(t, a)), mustParsePolicy(t, drawSource(t, b))
+		if Digest(first) != Digest(reformatted) || len(Diff(first, reformatted)) > 0 {
+			t.Fatalf("the same policy, written twice, differs: %q", Diff(first, reformatted))
+		}
+		if same := Digest(first) == Digest(other); same != maps.Equal(a, b) || same != (len(Diff(first, other)) == 0) {
+			t.Fatalf("digests equal: %v, arguments equal: %v, Diff %q", same, maps.Equal(a, b), Diff(first, other))
+		}
+	})
+}
+
+// Digests are stored in plans and ledgers, so they must not change between versions.
+func TestDigestIsStable(t *testing.T) {
+	orders, _ := loadValid(t).Policy("orders")
+	var b strings.Builder
+	for _, p := range append(Bundled(testChecks()), orders) {
+		fmt.Fprintf(&b, "%s %s\n", Digest(p), p.Name)
+	}
+	golden(t, "digests.txt", b.String())
+}

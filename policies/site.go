@@ -1,0 +1,317 @@
+package policies
+
+import (
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// Target is a queue manager or queue-sharing group and its connection.
+type Target struct {
+	mq.Target
+	Connection *Connection // nil only for a group whose members have their own
+	At         Place
+}
+
+// Connection defines how to reach a target. Package connect interprets Kind and Settings.
+type Connection struct {
+	Kind     string
+	Settings Settings
+	At       Place
+}
+
+// readManager reads a queue_manager block.
+func (r *reader) readManager(raw *hclsyntax.Block) {
+	b := openBlock(r.source, raw, r.ds, "NAME")
+	if b == nil {
+		return
+	}
+	t := Target{At: b.labelPos(raw, 0)}
+	t.Name = b.labels[0]
+	b.require("platform", `write platform = "ibmi", "multiplatforms" or "zos"`)
+	t.Platform = mq.Platform(b.enum("platform", platformNames...))
+	if problem := checkManager(t.Name, t.Platform); problem != "" && (b.hasKind("platform", stringValue) || t.Name == "") {
+		r.ds.add(t.At, "invalid queue manager name", "%s", problem)
+	}
+	t.Library = b.text("library")
+	switch {
+	case !b.hasKind("library", stringValue):
+	case t.Platform != mq.IBMi:
+		r.ds.add(b.pos("library"), "argument has no effect", "only a queue manager on IBM i has a library")
+	case !libraryName.MatchString(t.Library):
+		r.ds.add(b.pos("library"), "invalid library name", "%q: a library name must have 1 to 10 characters A-Z, 0-9, $, #, @, _ and dot", t.Library)
+	}
+	t.Zone = r.readZone(b)
+	t.Connection = r.readConnection(b)
+	if t.Connection == nil && len(b.blocks("connection")) == 0 {
+		b.reportMissing(t.At, "missing connection", `specify how to reach the queue manager: connection "kind" { ... }`)
+	}
+	b.finish()
+	r.config.Targets = append(r.config.Targets, t)
+}
+
+// readGroup reads a sharing_group block.
+func (r *reader) readGroup(raw *hclsyntax.Block) {
+	b := openBlock(r.source, raw, r.ds, "NAME")
+	if b == nil {
+		return
+	}
+	t := Target{At: b.labelPos(raw, 0)}
+	t.Name, t.Platform, t.Group = b.labels[0], mq.ZOS, true
+	if !zosName.MatchString(t.Name) {
+		r.ds.add(t.At, "invalid sharing group name", "%q: a group name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", t.Name)
+	}
+	b.require("members", `name the group's queue managers: members = ["QMA1", "QMA2"]`)
+	t.Members = r.readMembers(b)
+	t.Backup = b.text("backup_queue_manager")
+	if b.hasKind("backup_queue_manager", stringValue) && b.hasKind("members", listValue) && !slices.Contains(t.Members, t.Backup) {
+		// BACKUP CFSTRUCT must run on a member.
+		r.ds.add(b.pos("backup_queue_manager"), "not a member", "%q; %s", t.Backup, suggest(t.Backup, t.Members))
+	}
+	t.Zone = r.readZone(b)
+	t.Connection = r.readConnection(b)
+	b.finish()
+	r.config.Targets = append(r.config.Targets, t)
+}
+
+// readMembers reads the names of a group's queue managers.
+func (r *reader) readMembers(b *block) []string {
+	var members []string
+	for _, v := range b.list("members") {
+		switch problem := checkManager(v.text, mq.ZOS); {
+		case v.kind != stringValue:
+			continue
+		case problem != "":
+			r.ds.add(v.at, "invalid queue manager name", "%s", problem)
+		case slices.Contains(members, v.text):
+			r.ds.add(v.at, "duplicate member", "%q is already listed", v.text)
+		}
+		members = append(members, v.text)
+	}
+	if b.hasKind("members", listValue) && len(members) == 0 {
+		r.ds.add(b.pos("members"), "no members", "a group must have at least one queue manager")
+	}
+	return members
+}
+
+func (r *reader) readZone(b *block) string {
+	zone := b.text("zone")
+	if b.hasKind("zone", stringValue) {
+		if err := checkZone(zone); err != nil {
+			r.ds.add(b.pos("zone"), "unknown time zone", "%v", err)
+		}
+	}
+	return zone
+}
+
+// readConnection reads the connection block, if there is one.
+func (r *reader) readConnection(b *block) *Connection {
+	raw := b.single("connection")
+	if raw == nil {
+		return nil
+	}
+	c := openBlock(r.source, raw, r.ds, "kind")
+	if c == nil {
+		return nil
+	}
+	connection := &Connection{Kind: c.labels[0], Settings: c.settings("connection"), At: c.labelPos(raw, 0)}
+	c.finish()
+	if problem := checkName(connection.Kind); problem != "" {
+		r.ds.add(connection.At, "invalid name", "%s", problem)
+	} else {
+		r.checkSettings(connection.Settings, connection.Kind, connection.At, "connection", r.checks.Connections)
+	}
+	return connection
+}
+
+// checkMembers reports unreachable members: those without a queue_manager block in a
+// group without a connection.
+func (r *reader) checkMembers() {
+	for _, t := range r.config.Targets {
+		if !t.Group || t.Connection != nil {
+			continue
+		}
+		for _, member := range t.Members {
+			if other, ok := r.config.Target(member); !ok || other.Group {
+				r.ds.add(t.At, "missing connection", "the group has no connection, and its member %s has no queue_manager block", member)
+			}
+		}
+	}
+}
+
+var storeKinds = []string{"directory", "savf", "external", "command"}
+
+// Store defines where segments are saved before they are deleted.
+type Store struct {
+	Name           string
+	Kind           string // directory, savf, external or command
+	Path           string // directory of files or manifests, absolute or relative to the working directory; empty for external
+	SameFilesystem bool   // the store may share the log's file system
+	Settings       Settings
+	At             Place
+}
+
+// readStore reads a store block. Arguments specific to the kind are kept in Settings.
+func (r *reader) readStore(raw *hclsyntax.Block) {
+	b := openBlock(r.source, raw, r.ds, "name")
+	if b == nil {
+		return
+	}
+	s := Store{Name: b.labels[0], At: b.labelPos(raw, 0)}
+	if problem := checkName(s.Name); problem != "" {
+		r.ds.add(s.At, "invalid name", "%s", problem)
+	}
+	b.require("kind", `write kind = "directory", "savf", "external" or "command"`)
+	s.Kind = b.enum("kind", storeKinds...)
+	s.Path = r.storePath(b, s.Kind)
+	s.SameFilesystem = b.flag("same_filesystem")
+	if r.checks.Stores == nil {
+		r.checkTypos(b)
+	}
+	s.Settings = b.settings("store")
+	b.finish()
+	valid := r.checkSettings(s.Settings, s.Kind, b.pos("kind"), "store", r.checks.Stores)
+	if valid && s.Path != "" && r.checks.Store != nil {
+		if err := r.checks.Store(s); err != nil {
+			r.ds.add(s.At, "invalid store", "%v", err)
+		}
+	}
+	r.config.Stores = append(r.config.Stores, s)
+}
+
+// pathHints explains the path argument for the store kinds that require one.
+var pathHints = map[string]string{
+	"directory": "specify the directory for the copies",
+	"savf":      "specify the directory for the fetched save files",
+	"command":   "specify the directory for the manifests",
+}
+
+// storePath reads a store's path and resolves it against the file's directory.
+func (r *reader) storePath(b *block, kind string) string {
+	path := b.text("path")
+	hint, required := pathHints[kind]
+	if !b.has("kind") {
+		return path
+	}
+	if required {
+		b.require("path", hint)
+	}
+	switch {
+	case !b.hasKind("path", stringValue):
+	case path == "":
+		r.ds.add(b.pos("path"), "invalid path", "a path must not be empty")
+	case kind == "external":
+		r.ds.add(b.pos("path"), "unexpected argument", "an external store has no path: the site's own backups hold the copies")
+	case !filepath.IsAbs(path):
+		return filepath.Join(r.source.dir(), path)
+	}
+	return path
+}
+
+// checkTypos reports near misses of the common store arguments, which would otherwise be
+// accepted as settings when there is no schema.
+func (r *reader) checkTypos(b *block) {
+	known := slices.Clone(b.knownArgs)
+	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
+		if slices.Contains(known, name) {
+			continue
+		}
+		if best, ok := nearest(name, known); ok && len(name) > 3 {
+			b.knownArgs = append(b.knownArgs, name)
+			r.ds.add(b.source.pos(b.body.Attributes[name].NameRange), "unknown argument", "store has no argument %q; did you mean %q?", name, best)
+		}
+	}
+}
+
+// checkSettings validates settings against the schema of their kind, if schemas were
+// supplied, and reports whether they are valid.
+func (r *reader) checkSettings(s Settings, kind string, at Place, blockType string, kinds map[string]schema.Schema) bool {
+	if kinds == nil {
+		return true
+	}
+	fields, ok := kinds[kind]
+	if !ok {
+		r.ds.add(at, "unknown "+blockType+" kind", "%q is not valid; %s", kind, suggest(kind, slices.Collect(maps.Keys(kinds))))
+		return false
+	}
+	_, problems := decode(s, fields)
+	*r.ds = append(*r.ds, problems...)
+	return len(problems) == 0
+}
+
+// Bounds for the plugin limits. They catch typos: a limit below the minimum would stop a
+// well-behaved plugin.
+const (
+	maxStartLimit  = 10 * time.Minute
+	maxCallLimit   = day
+	maxStopLimit   = time.Minute
+	minMemory      = 32 << 20
+	maxMemory      = 1 << 40
+	maxQueries     = 100_000_000
+	minMessageSize = 1 << 20
+	maxMessageSize = 256 << 20
+	maxPlanSize    = 64 << 30
+	maxLogRate     = 1_000_000
+)
+
+// PluginSettings holds the directory of third-party plugins and the resource limits for
+// each plugin. A zero limit selects the plugin host's default.
+type PluginSettings struct {
+	Directory                                 string        // absolute or relative to the working directory; empty for built-in plugins only
+	StartLimit                                time.Duration // handshake timeout
+	CallLimit                                 time.Duration // timeout for one call
+	StopLimit                                 time.Duration // grace period before the plugin is killed
+	Memory                                    int64         // resident bytes, including child processes
+	Questions/*rename:Questions:Queries*/ int // queries per call
+	Message                                   int64 // bytes per message
+	Plan                                      int64 // bytes per plan
+	LogRate                                   int   // log records per second
+	At                                        Place // Line is 0 if there is no plugins block
+}
+
+// readPlugins reads the plugins block. There is at most one in a
+// configuration.
+func (r *reader) readPlugins(raw *hclsyntax.Block) {
+	b := openBlock(r.source, raw, r.ds)
+	if b == nil {
+		return
+	}
+	if first := r.config.Plugins.At; first.Line > 0 {
+		r.ds.add(b.at, "duplicate plugins block", "the first is at %s", first)
+		return
+	}
+	r.config.Plugins = PluginSettings{
+		Directory:  r.pluginDirectory(b),
+		StartLimit: b.duration("start_limit", 0, time.Second, maxStartLimit),
+		CallLimit:  b.duration("call_limit", 0, time.Second, maxCallLimit),
+		StopLimit:  b.duration("stop_limit", 0, 100*time.Millisecond, maxStopLimit),
+		Memory:     b.size("memory", minMemory, maxMemory),
+		Questions:  b.count("questions", 1, maxQueries),
+		Message:    b.size("message", minMessageSize, maxMessageSize),
+		Plan:       b.size("plan", minMessageSize, maxPlanSize),
+		LogRate:    b.count("log_rate", 1, maxLogRate),
+		At:         b.at,
+	}
+	b.finish()
+}
+
+// pluginDirectory reads the directory of third-party plugins. A relative path is resolved
+// against the file's directory, never the working directory; otherwise whoever chooses
+// the working directory could choose the plugins.
+func (r *reader) pluginDirectory(b *block) string {
+	path := b.text("directory")
+	switch {
+	case !b.hasKind("directory", stringValue):
+	case path == "":
+		r.ds.add(b.pos("directory"), "invalid path", "omit directory if only built-in plugins are used")
+	case !filepath.IsAbs(path):
+		return filepath.Join(r.source.dir(), path)
+	}
+	return path
+}

@@ -1,3 +1,0 @@
-package policies
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
