@@ -10,54 +10,53 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Anonymise gives a transcript in which the names of hosts, users, queue
-// managers, libraries, queues and other objects are replaced by pseudonyms of
-// the same length and character class, the same name by the same pseudonym
-// everywhere: in headers, directives, table cells, paths, attributes, free
-// text and user spaces, as a word, as a part of one, and from five characters
-// on inside longer words. Addresses are replaced although nothing else names
-// them. Names of log pieces, names that IBM supplies, numbers and times stay,
-// so that the plan on it is the plan, renamed. A library named QM and the
-// first eight characters of its queue manager's name keeps that relation, and
-// so does the directory on Multiplatforms that is called as the queue manager
-// is. Free text loses every word that is neither known nor harmless.
+// Anonymise returns a copy of t in which the names of hosts, users, queue managers,
+// libraries, queues and other objects are replaced by pseudonyms of the same length and
+// character classes.
 //
-// The pseudonyms follow from the key and the names alone; who has neither
-// cannot tell a name from its pseudonym, except by guessing when the key is
-// known. The key must not be empty.
+// A name gets the same pseudonym in headers, directives, table cells, paths, attributes,
+// free text and user spaces. Names of five or more characters are also replaced inside
+// longer words. Addresses are recognised by their form. Segment names, IBM-supplied
+// names, numbers and times are kept, so the result yields the same plan apart from names.
+// A library or directory derived from a queue manager's name is derived from its
+// pseudonym in the same way. In free text, every word that is neither known nor harmless
+// is masked.
 //
-// A body that nobody can read is an error that names its question: it might
-// hold anything.
+// Pseudonyms depend only on the key, which must not be empty, and on the names. They
+// cannot be reversed, except by guessing names when the key is known.
+//
+// A body that cannot be decoded might contain any name, so it causes an error that
+// identifies its query.
 func Anonymise(t *Transcript, key []byte) (*Transcript, error) {
 	out, _, err := anonymise(t, key)
 	return out, err
 }
 
-// anonymise gives the names and their pseudonyms too.
+// anonymise is like Anonymise but also returns the names and their pseudonyms.
 func anonymise(t *Transcript, key []byte) (*Transcript, *lexicon, error) {
 	if len(key) == 0 {
 		return nil, nil, errors.New("anonymising transcript: no key")
 	}
-	s := &scrubber{lexicon: newLexicon(key), collecting: true, runs: map[textWord]string{}}
-	s.lexicon.know(t)
+	s := &scrubber{lexicon: newLexicon(key), collecting: true, tokenCache: map[tokenKey]string{}}
+	s.lexicon.initZOS(t)
 	if _, err := s.transcript(t); err != nil {
 		return nil, nil, err
 	}
-	if err := s.lexicon.settle(t); err != nil {
+	if err := s.lexicon.assignAll(t); err != nil {
 		return nil, nil, fmt.Errorf("anonymising transcript: %w", err)
 	}
 	s.collecting = false
-	clear(s.runs)
+	clear(s.tokenCache)
 	out, err := s.transcript(t)
 	return out, s.lexicon, err
 }
 
-// scrubber walks over a transcript. It does so twice in the same way: first
-// collecting names and changing nothing, then replacing them.
+// scrubber rewrites a transcript in two passes over the same code: the first only
+// collects names, the second replaces them.
 type scrubber struct {
 	lexicon    *lexicon
 	collecting bool
-	runs       map[textWord]string // of free text, rewritten before: logs say the same again and again
+	tokenCache map[tokenKey]string // rewritten free-text tokens; logs are very repetitive
 }
 
 func (s *scrubber) transcript(t *Transcript) (*Transcript, error) {
@@ -75,7 +74,7 @@ func (s *scrubber) transcript(t *Transcript) (*Transcript, error) {
 		case *block:
 			b, err := s.block(e)
 			if err != nil {
-				return nil, fmt.Errorf("anonymising the answer to %s: %w", e.question(), err)
+				return nil, fmt.Errorf("anonymising the response to %s: %w", e.query(), err)
 			}
 			out.entries = append(out.entries, b)
 		}
@@ -84,20 +83,20 @@ func (s *scrubber) transcript(t *Transcript) (*Transcript, error) {
 }
 
 func (s *scrubber) block(b *block) (*block, error) {
-	out := &block{language: b.language, manager: s.name(b.manager), text: s.question(b), failed: b.failed}
-	s.lexicon.see(b)
+	out := &block{language: b.language, manager: s.name(b.manager), text: s.query(b), failed: b.failed}
+	s.lexicon.addWords(b)
 	var err error
 	switch {
 	case b.failed:
-		out.body, err = s.lines(b.body, func(line string) string { return s.words(line, strict) })
+		out.body, err = s.lines(b.body, func(line string) string { return s.freeText(line, strict) })
 	case b.language == mq.SQL, b.language == mq.DB2, b.language.OfHost():
 		out.body, err = s.table(b.body)
 	case b.language == mq.UsrSpc:
-		out.body, err = s.space(b.body)
+		out.body, err = s.userSpace(b.body)
 	case b.language == mq.LogDir:
 		out.body, err = s.lines(b.body, s.directoryLine)
 	case b.language == mq.CTL && classify.Fold(b.text) == "ID":
-		out.body, err = s.lines(b.body, s.identity)
+		out.body, err = s.lines(b.body, s.idLine)
 	case b.language == mq.IDCAMS:
 		out.body, err = s.lines(b.body, s.listcat)
 	case s.lexicon.zos:
@@ -108,9 +107,9 @@ func (s *scrubber) block(b *block) (*block, error) {
 	return out, err
 }
 
-// lines rewrites a body line by line, if it is text.
+// lines rewrites a text body line by line.
 func (s *scrubber) lines(body []byte, rewrite func(string) string) ([]byte, error) {
-	if err := readable(body); err != nil {
+	if err := checkText(body); err != nil {
 		return nil, err
 	}
 	var out []byte
@@ -125,22 +124,22 @@ func (s *scrubber) lines(body []byte, rewrite func(string) string) ([]byte, erro
 	return out, nil
 }
 
-// readable refuses what is not text in an ASCII-like character set: names in
-// EBCDIC or inside a packed file would be missed.
-func readable(body []byte) error {
+// checkText rejects a body that is not in an ASCII-compatible character set, because
+// names in EBCDIC or compressed data would be missed.
+func checkText(body []byte) error {
 	if utf8.Valid(body) && !slices.Contains(body, 0) {
 		return nil
 	}
-	high := 0
+	nonASCII := 0
 	for _, b := range body {
 		if b < ' ' && b != '\t' && b != '\n' && b != '\r' && b != '\f' {
 			return errors.New("not text, so names in it cannot be found")
 		}
 		if b >= 0x80 {
-			high++
+			nonASCII++
 		}
 	}
-	if high*8 > len(body) {
+	if nonASCII*8 > len(body) {
 		return errors.New("text in an unknown character set, so names in it cannot be found")
 	}
 	return nil

@@ -15,9 +15,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-var update = flag.Bool("update", false, "write the golden files")
+var update = flag.Bool("update", false, "update the golden files")
 
-func orders(t interface{ Fatal(...any) }) *Transcript {
+func openOrders(t interface{ Fatal(...any) }) *Transcript {
 	got, err := Open("testdata/orders.mqt")
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +25,7 @@ func orders(t interface{ Fatal(...any) }) *Transcript {
 	return got
 }
 
-func anonymised(t interface{ Fatal(...any) }, transcript *Transcript) *Transcript {
+func mustAnonymise(t interface{ Fatal(...any) }, transcript *Transcript) *Transcript {
 	got, err := Anonymise(transcript, []byte("a key for tests"))
 	if err != nil {
 		t.Fatal(err)
@@ -33,21 +33,21 @@ func anonymised(t interface{ Fatal(...any) }, transcript *Transcript) *Transcrip
 	return got
 }
 
-// answer gives the body of the first block of a language whose text begins so.
-func answerTo(t *testing.T, transcript *Transcript, language mq.Language, begins string) *block {
+// findBlock returns the first block of a language whose query starts with prefix.
+func findBlock(t *testing.T, transcript *Transcript, language mq.Language, prefix string) *block {
 	t.Helper()
 	for _, e := range transcript.entries {
-		if b, ok := e.(*block); ok && b.language == language && strings.HasPrefix(b.text, begins) {
+		if b, ok := e.(*block); ok && b.language == language && strings.HasPrefix(b.text, prefix) {
 			return b
 		}
 	}
-	t.Fatalf("no %s block %s", language, begins)
+	t.Fatalf("no %s block %s", language, prefix)
 	return nil
 }
 
 func TestAnonymiseGolden(t *testing.T) {
 	const golden = "testdata/orders.anonymised"
-	got := written(t, anonymised(t, orders(t)))
+	got := canonicalText(t, mustAnonymise(t, openOrders(t)))
 	if *update {
 		if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
 			t.Fatal(err)
@@ -62,13 +62,12 @@ func TestAnonymiseGolden(t *testing.T) {
 	}
 }
 
-// TestAnonymiseHidesAndKeeps: the names are gone in every case of letters,
-// what the plan needs is there.
+// Names are removed in any letter case, and the data that plans need is kept.
 func TestAnonymiseHidesAndKeeps(t *testing.T) {
-	got := written(t, anonymised(t, orders(t)))
+	got := canonicalText(t, mustAnonymise(t, openOrders(t)))
 	for _, name := range []string{"ORDERS", "MILLER", "10.1.2.3", "migrates"} {
 		if strings.Contains(strings.ToUpper(got), strings.ToUpper(name)) {
-			t.Errorf("%s is still there", name)
+			t.Errorf("%s was not replaced", name)
 		}
 	}
 	for _, word := range []string{
@@ -77,22 +76,21 @@ func TestAnonymiseHidesAndKeeps(t *testing.T) {
 		"STATUS(RUNNING)", "LOGPATH(/QIBM/UserData/mqm/qmgrs/", "AMQALMPX", "Europe/Berlin",
 	} {
 		if !strings.Contains(got, word) {
-			t.Errorf("%s is gone", word)
+			t.Errorf("%s was not kept", word)
 		}
 	}
 }
 
-// TestAnonymisedFactsAgree: header, directive, cells, user space and target
-// name the same queue manager and the same library, and the library can still
-// be derived from the name (IBM Docs, CRTMQM MQMLIB(*AUTO)).
-func TestAnonymisedFactsAgree(t *testing.T) {
-	got := anonymised(t, orders(t))
+// Headers, directives, cells and the user space agree on the queue manager and library,
+// and the library still derives from the name (CRTMQM MQMLIB(*AUTO)).
+func TestAnonymisedNamesAreConsistent(t *testing.T) {
+	got := mustAnonymise(t, openOrders(t))
 	target := got.Targets()[0]
 	if target.Library != "QM"+target.Name || len(target.Name) != len("ORDERS") || target.Zone != "Europe/Berlin" {
 		t.Errorf("target %+v", target)
 	}
 	for _, name := range []string{"QSYS2.JOURNAL_INFO", "QSYS2.JOURNAL_RECEIVER_INFO"} {
-		b := answerTo(t, got, mq.SQL, name)
+		b := findBlock(t, got, mq.SQL, name)
 		rows, err := csv.NewReader(bytes.NewReader(b.body)).ReadAll()
 		if err != nil {
 			t.Fatal(err)
@@ -105,17 +103,17 @@ func TestAnonymisedFactsAgree(t *testing.T) {
 			}
 		}
 	}
-	space := answerTo(t, got, mq.UsrSpc, target.Library+"/AMQJRNINF")
+	space := findBlock(t, got, mq.UsrSpc, target.Library+"/AMQJRNINF")
 	if want := "AMQA000008" + target.Library + "  20260527140535123\n"; string(space.body) != want {
 		t.Errorf("user space %q, want %q", space.body, want)
 	}
-	tokens := answerTo(t, got, mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO")
+	tokens := findBlock(t, got, mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO")
 	if !strings.Contains(string(tokens.body), "AMQA000008"+target.Library+"  20260527140535,") {
 		t.Errorf("substitution data does not name the library at its width:\n%s", tokens.body)
 	}
 }
 
-func toBytesEBCDIC(text string) []byte {
+func encodeEBCDIC(text string) []byte {
 	out := make([]byte, len(text))
 	for i := range out {
 		out[i] = toEBCDIC(text[i])
@@ -125,15 +123,15 @@ func toBytesEBCDIC(text string) []byte {
 
 func TestAnonymiseEBCDICUserSpace(t *testing.T) {
 	for _, name := range []string{"AMQA000008", "**********"} {
-		raw := append(toBytesEBCDIC(name+"QMORDERS  20260527140535123"), 1, 2, 3)
+		raw := append(encodeEBCDIC(name+"QMORDERS  20260527140535123"), 1, 2, 3)
 		transcript := &Transcript{entries: []entry{
 			&target{name: "ORDERS", platform: mq.IBMi},
 			&block{language: mq.UsrSpc, manager: "ORDERS", text: "QMORDERS/AMQJRNINF", body: raw},
 		}}
-		got := anonymised(t, transcript)
-		body := answerTo(t, got, mq.UsrSpc, "QM").body
+		got := mustAnonymise(t, transcript)
+		body := findBlock(t, got, mq.UsrSpc, "QM").body
 		target := got.Targets()[0]
-		want := append(toBytesEBCDIC(name+target.Library+"  20260527140535123"), 0, 0, 0)
+		want := append(encodeEBCDIC(name+target.Library+"  20260527140535123"), 0, 0, 0)
 		if target.Library == "QMORDERS" || !bytes.Equal(body, want) {
 			t.Errorf("user space %x, want %x of %+v", body, want, target)
 		}
@@ -141,7 +139,7 @@ func TestAnonymiseEBCDICUserSpace(t *testing.T) {
 }
 
 func TestAnonymiseLongName(t *testing.T) {
-	transcript, err := read(`>>> QMGR saturn.queue.manager ibmi
+	transcript, err := parseText(`>>> QMGR saturn.queue.manager ibmi
 >>> FILE saturn.queue.manager: /QIBM/UserData/mqm/mqs.ini
 QueueManager:
    Name=saturn.queue.manager
@@ -155,14 +153,14 @@ Log:
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := anonymised(t, transcript)
+	got := mustAnonymise(t, transcript)
 	name := got.Targets()[0].Name
 	if !regexp.MustCompile(`^[a-z]{6}\.[a-z]{5}\.[a-z]{7}$`).MatchString(name) || name == "saturn.queue.manager" {
 		t.Fatalf("name %q", name)
 	}
-	text := written(t, got)
-	folder := strings.ReplaceAll(name, ".", "!")
-	for _, want := range []string{"Name=" + name, "Library=QM" + strings.ToUpper(name[:8]), "Directory=" + folder, "qmgrs/" + folder + "/qm.ini", "LogReceiverSize=100000"} {
+	text := canonicalText(t, got)
+	dir := strings.ReplaceAll(name, ".", "!")
+	for _, want := range []string{"Name=" + name, "Library=QM" + strings.ToUpper(name[:8]), "Directory=" + dir, "qmgrs/" + dir + "/qm.ini", "LogReceiverSize=100000"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
@@ -170,7 +168,7 @@ Log:
 }
 
 func TestAnonymiseDocuments(t *testing.T) {
-	transcript, err := read(`>>> QMGR QM1 multiplatforms
+	transcript, err := parseText(`>>> QMGR QM1 multiplatforms
 >>> MQSC QM1: DISPLAY QMSTATUS ALL
 QMNAME(QM1)  LOGTYPE(LINEAR)  CURRLOG(S0000130.LOG)  RECLOG(S0000112.LOG)  MEDIALOG(S0000104.LOG) HOSTNAME(pay1.bank.example)
 >>> MQSC QM1: DISPLAY CHANNEL(TO.BANK) CONNAME
@@ -189,7 +187,7 @@ AMQ7467I: The oldest log file required to start queue manager QM1 is S0000112.LO
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := written(t, anonymised(t, transcript))
+	text := canonicalText(t, mustAnonymise(t, transcript))
 	for _, name := range []string{"QM1", "smith", "bank", "secret", "Ring", "Inst7"} {
 		if regexp.MustCompile(`(?i)\b` + name + `\b`).MatchString(text) {
 			t.Errorf("%s is still in\n%s", name, text)
@@ -205,10 +203,10 @@ AMQ7467I: The oldest log file required to start queue manager QM1 is S0000112.LO
 	}
 }
 
-func TestAnonymiseRefusesWhatItCannotRead(t *testing.T) {
+func TestAnonymiseRejectsUnreadableBodies(t *testing.T) {
 	for name, b := range map[string]*block{
 		"packed file":      {language: mq.File, manager: "Q", text: "x", body: []byte("PK\x03\x04\x00QMORDERS")},
-		"EBCDIC file":      {language: mq.File, manager: "Q", text: "x", body: toBytesEBCDIC("QMORDERS AMQAJRN")},
+		"EBCDIC file":      {language: mq.File, manager: "Q", text: "x", body: encodeEBCDIC("QMORDERS AMQAJRN")},
 		"broken table":     {language: mq.SQL, manager: "Q", text: "QSYS2.ASP_INFO", body: []byte("A\n\"b\n")},
 		"short user space": {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: []byte("AMQA000008QMORDERS")},
 		"odd library":      {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: append([]byte("AMQA000008"), make([]byte, 27)...)},
@@ -218,12 +216,12 @@ func TestAnonymiseRefusesWhatItCannotRead(t *testing.T) {
 		}
 	}
 	if _, err := Anonymise(&Transcript{}, nil); err == nil {
-		t.Error("no key was enough")
+		t.Error("an empty key was accepted")
 	}
 }
 
-// TestPseudonyms: the same length, the same classes of characters, no two
-// alike, none that was there before, and none kept by mistake.
+// Pseudonyms keep the length and character classes, are unique, and differ from all real
+// names.
 func TestPseudonyms(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.SliceOfNDistinct(rapid.StringMatching(`[A-Z][A-Z0-9._]{1,9}`), 1, 30, rapid.ID).Draw(t, "names")
@@ -231,14 +229,14 @@ func TestPseudonyms(t *testing.T) {
 		for _, name := range names {
 			transcript.entries = append(transcript.entries, &target{name: name, platform: mq.IBMi})
 		}
-		got := anonymised(t, transcript).Targets()
+		got := mustAnonymise(t, transcript).Targets()
 		known, used := map[string]bool{}, map[string]bool{}
 		for _, name := range names {
 			known[name] = true
 		}
 		for i, name := range names {
 			pseudonym := got[i].Name
-			kept := newLexicon(nil).stays(name)
+			kept := newLexicon(nil).isKept(name)
 			if kept != (pseudonym == name) || used[pseudonym] || !kept && known[pseudonym] || shape(pseudonym) != shape(name) {
 				t.Fatalf("%s became %s", name, pseudonym)
 			}
@@ -247,7 +245,7 @@ func TestPseudonyms(t *testing.T) {
 	})
 }
 
-// shape writes a name with one letter for each class of characters.
+// shape replaces each letter by A and each digit by 0.
 func shape(name string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -260,11 +258,11 @@ func shape(name string) string {
 	}, name)
 }
 
-func TestAnotherKeyAnotherPseudonym(t *testing.T) {
-	one, _ := Anonymise(orders(t), []byte("one"))
-	same, _ := Anonymise(orders(t), []byte("one"))
-	two, _ := Anonymise(orders(t), []byte("two"))
-	if written(t, one) != written(t, same) {
+func TestPseudonymsDependOnKey(t *testing.T) {
+	one, _ := Anonymise(openOrders(t), []byte("one"))
+	same, _ := Anonymise(openOrders(t), []byte("one"))
+	two, _ := Anonymise(openOrders(t), []byte("two"))
+	if canonicalText(t, one) != canonicalText(t, same) {
 		t.Error("the same key gave two results")
 	}
 	if one.Targets()[0].Name == two.Targets()[0].Name {
@@ -272,7 +270,7 @@ func TestAnotherKeyAnotherPseudonym(t *testing.T) {
 	}
 }
 
-// FuzzAnonymise: no answer breaks it, and a table keeps its form.
+// No response causes a panic or gains lines.
 func FuzzAnonymise(f *testing.F) {
 	f.Add("A,JOURNAL_LIBRARY,MESSAGE_TEXT\n1,QMORDERS,\"receiver AMQA000008QMORDERS  2026\"\n")
 	f.Add("QMNAME(ORDERS) CONNAME('a(1)',b) DESCR('x') {\"host\":\"y\"} /var/ORDERS 'q'\n")
@@ -300,7 +298,7 @@ S0000102.LOG,qmid=PAYROLL_2024-01-01_12.00.00; log=/acme/PAYROLL`+times+"\n"), n
 	if err != nil {
 		t.Fatal(err)
 	}
-	result := anonymised(t, original)
+	result := mustAnonymise(t, original)
 	var out strings.Builder
 	if _, err := result.WriteTo(&out); err != nil {
 		t.Fatal(err)
@@ -309,6 +307,93 @@ S0000102.LOG,qmid=PAYROLL_2024-01-01_12.00.00; log=/acme/PAYROLL`+times+"\n"), n
 	for text, want := range map[string]bool{"QMID(" + qmid + ")": true, "qmid=" + qmid + "; log=/": true, times: true, "PAYROLL": false, "acme": false} {
 		if strings.Contains(out.String(), text) != want {
 			t.Errorf("contains %q should be %t:\n%s", text, want, &out)
+		}
+	}
+}
+
+// anonymiseLine anonymises one line of an MQSC response.
+func anonymiseLine(t *testing.T, line string) string {
+	t.Helper()
+	got := mustAnonymise(t, &Transcript{entries: []entry{&block{language: mq.MQSC, manager: "ORDERS", text: "DISPLAY QMGR", body: []byte(line + "\n")}}})
+	return strings.TrimSuffix(string(got.entries[0].(*block).body), "\n")
+}
+
+// Addresses are recognised by their form alone.
+func TestUnknownAddressesAreHidden(t *testing.T) {
+	for line, secrets := range map[string]string{
+		"host db7.acme.example is down":              "db7 acme example",
+		"call hans.mueller@acme.de now":              "hans mueller acme",
+		"at 10.1.2.3, 10.1.2.3:1414 or 192.168.0.17": "10.1.2.3 192.168.0.17",
+		"from 10.1.2.3-10.1.2.9":                     "10.1.2.3 10.1.2.9",
+		"at fe80::1%eth7 or [2001:db8::77]:1414":     "fe80 2001 db8 eth7",
+		"to tcp://db.acme.de:1414/x?user=hans":       "db acme hans",
+		"to https://[2001:db8::77]/hans":             "db8 2001 hans",
+		"in /home/hans/acme.txt":                     "hans acme",
+		`in C:\Users\hans`:                           "hans",
+		"CONNAME(mq.acme.de(1414))":                  "acme",
+		"CONNAME('10.1.2.3(1414),db7.acme')":         "10.1.2.3 db7",
+		"STATUS(HANSSTATUS) PLATFORM(HANS)":          "HANSSTATUS HANS",
+		"PROGRAM(HANSPGM) VERSION(HANSVER)":          "HANSPGM HANSVER",
+		"Site = frankfurt":                           "frankfurt",
+		"# call Hans Mueller, 069 12345":             "Hans Mueller 069 12345",
+		`{"principal":"hans","x":"10.1.2.3"}`:        "hans 10.1.2.3",
+	} {
+		got := anonymiseLine(t, line)
+		if len(got) != len(line) {
+			t.Errorf("%s became %s, which has a different length", line, got)
+		}
+		for secret := range strings.FieldsSeq(secrets) {
+			if strings.Contains(strings.ToUpper(got), strings.ToUpper(secret)) {
+				t.Errorf("%s became %s", line, got)
+			}
+		}
+	}
+}
+
+// Keywords, and text that only resembles an address, are kept.
+func TestHarmlessTextIsKept(t *testing.T) {
+	for _, line := range []string{
+		"AMQ8705I: Display Queue Manager Status Details.",
+		"   STATUS(RUNNING)   TYPE(QUEUE)   LOGTYPE(LINEAR)   UOWSTATE(ACTIVE)   UOWLOG(AMQA000042)   LOGPATH( )",
+		"   TYPE(CONN)   PLATFORM(OS400)   STARTDA(2026-05-24)   STARTTI(04.33.20)   CURDEPTH(418290)",
+		"03/12/26 02:17:41 - Process(23841.1) Program(amqzmuc0) VRMF(9.3.0.15) Time(2026-03-12T06:17:41.212Z)",
+		"The oldest log file required to start is S0000112.LOG.",
+		"Version:     9.3.0.15",
+		"2026-05-27-13.59.00.000000 2026-05-27 13.59.10.123 14:05:35.12 20260527140535123",
+		"AMQA000008 and AMQA000010, e.g. 2.5GB in 3.2s at 99.5%",
+		"AllQueueManagers:",
+		"   DefaultPrefix=/QIBM/UserData/mqm",
+		"LogType=LINEAR",
+		`{"ibm_messageId":"AMQ7467I","ibm_version":"9.3.0.15","loglevel":"INFO"}`,
+		"all queues of the log(s)",
+	} {
+		if got := anonymiseLine(t, line); got != line {
+			t.Errorf("%s\nbecame\n%s", line, got)
+		}
+	}
+}
+
+func TestAnonymiseCells(t *testing.T) {
+	tests := []struct {
+		column, cell string
+		kept         bool
+	}{
+		{"STATUS", "SAVED", true}, {"STATUS", "HANSSTATUS", false}, {"SIZE", "100412", true}, {"SIZE", "hans", false},
+		{"ID", "7", true}, {"ID", "hans-77", false}, {"ID", "Hans Mueller", false}, {"SITE", "frankfurt", false}, {"SITE", "17", true},
+		{"SITE", "AMQA000008", true}, {"SITE", "10.1.2.3", false}, {"SITE", "*LOCAL", true},
+		{"SHA256", strings.Repeat("6f1e", 16), true}, {"SHA256", "hanssha", false}, {"MESSAGE_KEY", "000004D2", true}, {"MESSAGE_KEY", "hanskey", false},
+		{"FROM_PROGRAM", "AMQZXMA0", true}, {"FROM_PROGRAM", "HANSPGM", false}, {"MESSAGE_ID", "AMQ7460", true}, {"MESSAGE_ID", "HAN0001", false},
+		{"SEGMENT", "AMQA000008", true}, {"SEGMENT", "Hans Mueller", false}, {"POSITION", "2026-05-27 17.20.11", true}, {"POSITION", "hanspos", false},
+		{"ATTACH_TIMESTAMP", "2026-05-27-13.59.00.000000", true}, {"UNTIL", "2026-05-27T08:00:00Z", true}, {"REASON", "0691234", false},
+	}
+	for _, test := range tests {
+		got := mustAnonymise(t, &Transcript{entries: []entry{
+			&block{language: mq.SQL, manager: "ORDERS", text: "QSYS2.ASP_INFO", body: []byte(test.column + "\n" + test.cell + "\n")},
+		}})
+		want := test.column + "\n" + test.cell + "\n"
+		body := string(got.entries[0].(*block).body)
+		if (body == want) != test.kept || len(body) != len(want) || !strings.HasPrefix(body, test.column+"\n") {
+			t.Errorf("%q became %q", want, body)
 		}
 	}
 }

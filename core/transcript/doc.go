@@ -1,9 +1,8 @@
-// Package transcript reads, plays, records and writes transcripts: text files
-// that hold the questions a plan asks and the answers a system gave.
+// Package transcript parses, replays, records and writes transcripts: text files that
+// hold the queries needed for a plan and a system's responses.
 //
-// A transcript is also a connection. [Transcript.Player] answers questions
-// from the file, so a plan can be made without any access to the system it is
-// about; [Recorder] writes such a file while a plan is made on a real one; and
-// [Anonymise] takes the names out of it before it is mailed. The format is
-// written down for users in docs/transcript.md.
+// [Transcript.Player] answers queries from the file, so a plan can be made without access
+// to the system. [Recorder] captures a transcript while planning against a real system,
+// and [Anonymise] removes the names before it is shared. The format is documented in
+// docs/transcript.md.
 package transcript

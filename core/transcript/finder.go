@@ -5,53 +5,51 @@ import (
 	"unicode"
 )
 
-// finder finds names in a text, whatever the case of the letters: a name as a
-// word, or as a part of one between characters that are neither letters nor
-// digits; and a name of five characters or more also inside a longer word.
-// It is a tree of the names' characters, in capitals.
+// finder is a trie of upper-case names that finds them in text, ignoring case. A name
+// matches between non-alphanumeric characters; one of five or more characters also
+// matches inside a longer word.
 type finder struct {
-	next map[rune]*finder
-	ends nameKind // of the name that ends here
+	next  map[rune]*finder
+	match matchMode // for the name that ends at this node
 }
 
-// nameKind says how a name may be found.
-type nameKind uint8
+// matchMode says where a name may match.
+type matchMode uint8
 
 const (
-	noName    nameKind = iota
-	wholeOnly          // only as a word or a part of one
-	anywhere           // also inside a longer word
+	noMatch       matchMode = iota
+	matchWord               // only between word boundaries
+	matchAnywhere           // also inside a longer word
 )
 
-// insideLength is the least length, in characters, of a name that is looked
-// for inside longer words. Shorter ones are in too many words by chance.
-const insideLength = 5
+// minEmbeddedLength is the minimum length of a name that matches inside longer words.
+// Shorter names occur too often by chance.
+const minEmbeddedLength = 5
 
-// add puts a name, in capitals, into the tree. One without a letter would be
-// found in every number and is left out. Label says that it is only a part of
-// a name, which is never looked for inside longer words.
-func (f *finder) add(name string, label bool) {
+// add inserts an upper-case name. A name without letters is ignored, since it would match
+// numbers. A fragment of a name never matches inside longer words.
+func (f *finder) add(name string, isFragment bool) {
 	if !strings.ContainsFunc(name, unicode.IsLetter) {
 		return
 	}
-	at, length := f, 0
+	node, length := f, 0
 	for _, r := range name {
-		if at.next == nil {
-			at.next = map[rune]*finder{}
+		if node.next == nil {
+			node.next = map[rune]*finder{}
 		}
-		if at.next[r] == nil {
-			at.next[r] = &finder{}
+		if node.next[r] == nil {
+			node.next[r] = &finder{}
 		}
-		at, length = at.next[r], length+1
+		node, length = node.next[r], length+1
 	}
-	kind := wholeOnly
-	if length >= insideLength && !label {
-		kind = anywhere
+	kind := matchWord
+	if length >= minEmbeddedLength && !isFragment {
+		kind = matchAnywhere
 	}
-	at.ends = max(at.ends, kind)
+	node.match = max(node.match, kind)
 }
 
-// span is a part of a text: a known name, a log piece, or what lies between.
+// span is a part of a text: a known name, a segment name, or other text.
 type span struct {
 	text string
 	kind spanKind
@@ -62,27 +60,27 @@ type spanKind uint8
 const (
 	otherText spanKind = iota
 	knownName
-	logPiece
+	segmentSpan
 )
 
-// split takes a text apart. Of names that begin at the same place the longest
-// counts. A log piece may have anything glued to it: in substitution data
-// fields of fixed width stand side by side.
+// split divides text into spans, preferring the longest match at each position. A segment
+// name needs no word boundary after it, because fixed-width fields of message
+// substitution data are adjacent.
 func (f *finder) split(text string) []span {
 	runes, folded := []rune(text), []rune(strings.ToUpper(text))
 	var out []span
-	done, afterPiece := 0, 0
+	done, segmentEnd := 0, 0
 	emit := func(from, to int, kind spanKind) {
 		if from < to {
 			out = append(out, span{string(runes[from:to]), kind})
 		}
 	}
 	for i := 0; i < len(folded); {
-		begins := i == afterPiece || !wordRune(folded[i-1])
-		length, kind := f.longest(folded, i, begins), knownName
-		if piece := pieceLength(folded[i:]); begins && piece >= length && piece > 0 {
-			length, kind = piece, logPiece
-			afterPiece = i + piece
+		atWordStart := i == segmentEnd || !isWordRune(folded[i-1])
+		length, kind := f.longest(folded, i, atWordStart), knownName
+		if segmentLen := segmentNameLength(folded[i:]); atWordStart && segmentLen >= length && segmentLen > 0 {
+			length, kind = segmentLen, segmentSpan
+			segmentEnd = i + segmentLen
 		}
 		if length == 0 {
 			i++
@@ -97,24 +95,23 @@ func (f *finder) split(text string) []span {
 	return out
 }
 
-// longest gives the length of the longest name at a place, or 0; begins says
-// that a word begins there.
-func (f *finder) longest(text []rune, from int, begins bool) int {
-	found, at := 0, f
+// longest returns the length of the longest name at text[from:], or 0.
+func (f *finder) longest(text []rune, from int, atWordStart bool) int {
+	found, node := 0, f
 	for i := from; i < len(text); i++ {
-		if at = at.next[text[i]]; at == nil {
+		if node = node.next[text[i]]; node == nil {
 			break
 		}
-		whole := begins && (i+1 == len(text) || !wordRune(text[i+1]))
-		if at.ends == anywhere || at.ends == wholeOnly && whole {
+		isWholeWord := atWordStart && (i+1 == len(text) || !isWordRune(text[i+1]))
+		if node.match == matchAnywhere || node.match == matchWord && isWholeWord {
 			found = i + 1 - from
 		}
 	}
 	return found
 }
 
-// finds tells whether there is a name in a text.
-func (f *finder) finds(text string) bool {
+// containsName reports whether text contains a known name.
+func (f *finder) containsName(text string) bool {
 	for _, part := range f.split(text) {
 		if part.kind == knownName {
 			return true
@@ -123,12 +120,12 @@ func (f *finder) finds(text string) bool {
 	return false
 }
 
-func wordRune(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
+func isWordRune(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 
-// pieceLength gives the length of a receiver's or an extent's name at the
-// beginning of a text in capitals, or of the ten asterisks in place of one
-// (IBM Docs "Queue manager journals on IBM i"); 0 if there is none.
-func pieceLength(text []rune) int {
+// segmentNameLength returns the length of the receiver or extent name at the start of
+// upper-case text, or 0. Ten asterisks may stand in for a receiver name (IBM Docs "Queue
+// manager journals on IBM i").
+func segmentNameLength(text []rune) int {
 	for _, form := range []string{"AMQ?000000", "S0000000.LOG", "R0000000.LOG", "**********"} {
 		if hasForm(text, []rune(form)) {
 			return len(form)
@@ -137,8 +134,8 @@ func pieceLength(text []rune) int {
 	return 0
 }
 
-// hasForm compares the beginning of a text with a form in which ? stands for
-// a letter and 0 for a digit.
+// hasForm reports whether text starts with form, in which ? matches a letter and 0 a
+// digit.
 func hasForm(text, form []rune) bool {
 	if len(text) < len(form) {
 		return false

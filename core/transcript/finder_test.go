@@ -31,8 +31,8 @@ func TestFinderSplit(t *testing.T) {
 	} {
 		var got strings.Builder
 		for _, part := range f.split(text) {
-			got.WriteString(map[spanKind][2]string{knownName: {"<", ">"}, logPiece: {"[", "]"}}[part.kind][0] + part.text)
-			got.WriteString(map[spanKind][2]string{knownName: {"<", ">"}, logPiece: {"[", "]"}}[part.kind][1])
+			got.WriteString(map[spanKind][2]string{knownName: {"<", ">"}, segmentSpan: {"[", "]"}}[part.kind][0] + part.text)
+			got.WriteString(map[spanKind][2]string{knownName: {"<", ">"}, segmentSpan: {"[", "]"}}[part.kind][1])
 		}
 		if got.String() != want {
 			t.Errorf("%q was split as %s, want %s", text, got.String(), want)
@@ -40,8 +40,7 @@ func TestFinderSplit(t *testing.T) {
 	}
 }
 
-// TestFinderLosesNothing: the parts are the text.
-func TestFinderLosesNothing(t *testing.T) {
+func TestFinderSplitIsLossless(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		f := &finder{}
 		for _, name := range rapid.SliceOf(rapid.StringMatching(`[AB.]{1,6}`)).Draw(t, "names") {

@@ -1,6 +1,10 @@
 package transcript
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -10,113 +14,114 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// lexicon holds the names of one transcript and their pseudonyms. Names are
-// folded to capitals: a path on disk and a header write the same queue
-// manager differently.
+// lexicon holds the names of one transcript and their pseudonyms. Names are stored in
+// upper case, because paths and headers may spell a queue manager differently.
 type lexicon struct {
-	key    []byte
-	names  map[string]bool   // to be replaced
-	labels map[string]bool   // parts of names, to be replaced where they stand alone
-	pieces map[string]bool   // of log pieces: they stay, but for names in them
-	words  map[string]bool   // every word of the transcript: no pseudonym may be one
-	given  map[string]string // pseudonyms
-	taken  map[string]bool   // the same, by pseudonym
-	finder *finder           // of names and labels, once all are known
+	key        []byte
+	names      map[string]bool   // names to replace
+	fragments  map[string]bool   // parts of names, replaced only as whole words
+	segments   map[string]bool   // segment names, kept except for names inside them
+	words      map[string]bool   // every word of the transcript; pseudonyms avoid these
+	pseudonyms map[string]string // by name
+	taken      map[string]bool   // pseudonyms in use
+	finder     *finder           // for names and fragments; built after the first pass
 
-	// Of z/OS: whether any system is one, the groups, and the names that stand
-	// within those of data sets, the longest first.
+	// z/OS only: whether any target is on z/OS, the group names, and the queue manager
+	// and group names that may occur inside data set names.
 	zos      bool
 	groups   []string
 	managers map[string]bool
+	// managers, longest first
 	byLength []string
 
-	qualifiers map[string]bool   // short parts of data set names, which are not looked for elsewhere
-	qualified  map[string]string // their pseudonyms
+	qualifiers          map[string]bool // short data set qualifiers, not replaced elsewhere
+	qualifierPseudonyms map[string]string
 }
 
 func newLexicon(key []byte) *lexicon {
 	return &lexicon{
-		key: key, names: map[string]bool{}, labels: map[string]bool{}, pieces: map[string]bool{}, words: map[string]bool{},
-		given: map[string]string{}, taken: map[string]bool{}, finder: &finder{},
-		managers: map[string]bool{}, qualifiers: map[string]bool{}, qualified: map[string]string{},
+		key: key, names: map[string]bool{}, fragments: map[string]bool{}, segments: map[string]bool{}, words: map[string]bool{},
+		pseudonyms: map[string]string{}, taken: map[string]bool{}, finder: &finder{},
+		managers: map[string]bool{}, qualifiers: map[string]bool{}, qualifierPseudonyms: map[string]string{},
 	}
 }
 
-// supplied lists names that are the same on every system and say nothing.
-var supplied = wordSet(`QSYS QSYS2 QMQM QMQMADM QMQMMSG QSYSOPR QGPL QTEMP QUSRSYS QSECOFR QPGMR QUSER QTCP QSRV
+// ibmSupplied lists names that are the same on every system.
+var ibmSupplied = wordSet(`QSYS QSYS2 QMQM QMQMADM QMQMMSG QSYSOPR QGPL QTEMP QUSRSYS QSECOFR QPGMR QUSER QTCP QSRV
 	CSQ_ADMIN CSQSYSAPPL QSYSINC QHST SYSTOOLS SYSIBM SYSPROC MQM LOCALHOST LOCAL ROOT NULL`)
 
-// suppliedShape are names by their form: special values, receivers and
-// journals of a queue manager (IBM Docs "Queue manager journals on IBM i"),
-// log extents, and system queues.
-var suppliedShape = regexp.MustCompile(`^(\*.*|AMQ[A-Z][0-9]{6}|AMQ[A-Z]JRN|AMQJRNINF|[SR][0-9]{7}\.LOG|SYSTEM\..*|[^\pL\pN]*)$`)
+// ibmSuppliedForm matches special values, a queue manager's receivers and journals (IBM
+// Docs "Queue manager journals on IBM i"), log extents and system queues.
+var ibmSuppliedForm = regexp.MustCompile(`^(\*.*|AMQ[A-Z][0-9]{6}|AMQ[A-Z]JRN|AMQJRNINF|[SR][0-9]{7}\.LOG|SYSTEM\..*|[^\pL\pN]*)$`)
 
-// stays tells whether a name, folded, is not to be replaced as a whole.
-func (l *lexicon) stays(name string) bool { return supplied[name] || suppliedShape.MatchString(name) }
+// isKept reports whether an upper-case name is exempt from replacement.
+func (l *lexicon) isKept(name string) bool {
+	return ibmSupplied[name] || ibmSuppliedForm.MatchString(name)
+}
 
-// collect adds a name, folded, and the parts of it that are long enough to
-// tell something: whoever knows TO.SIEMENS knows SIEMENS.
+// collect adds an upper-case name and those of its parts that are long enough to be
+// revealing, such as SIEMENS in TO.SIEMENS.
 func (l *lexicon) collect(name string) {
 	l.names[name] = true
-	parts := strings.FieldsFunc(name, func(r rune) bool { return !wordRune(r) })
+	parts := strings.FieldsFunc(name, func(r rune) bool { return !isWordRune(r) })
 	for _, part := range parts {
-		tells := len([]rune(part)) >= insideLength && strings.ContainsFunc(part, unicode.IsLetter)
-		if len(parts) > 1 && tells && !vocabulary[part] && !l.stays(part) && !harmless.MatchString(part) {
-			l.labels[part] = true
+		isRevealing := len([]rune(part)) >= minEmbeddedLength && strings.ContainsFunc(part, unicode.IsLetter)
+		if len(parts) > 1 && isRevealing && !vocabulary[part] && !l.isKept(part) && !harmless.MatchString(part) {
+			l.fragments[part] = true
 		}
 	}
 }
 
-// see notes every word of a block.
-func (l *lexicon) see(b *block) {
+// addWords records every word of a block.
+func (l *lexicon) addWords(b *block) {
 	for _, text := range []string{b.manager, b.text, string(b.body)} {
-		for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !wordRune(r) }) {
+		for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !isWordRune(r) }) {
 			l.words[strings.ToUpper(word)] = true
 		}
 	}
 }
 
-// settle gives every collected name its pseudonym: first the queue managers,
-// each with its library and its directory, then the others.
-func (l *lexicon) settle(t *Transcript) error {
+// assignAll assigns a pseudonym to every collected name, starting with the queue managers
+// and their libraries and directories.
+func (l *lexicon) assignAll(t *Transcript) error {
 	managers := t.managers()
-	for manager, i := range managers {
-		l.names[folderOf(manager)] = true
-		if i && !l.stays(libraryOf(manager)) {
+	for manager, hasLibrary := range managers {
+		l.names[directoryOf(manager)] = true
+		if hasLibrary && !l.isKept(libraryOf(manager)) {
 			l.names[libraryOf(manager)] = true
 		}
 	}
-	l.index()
+	l.buildFinder()
 	for _, manager := range slices.Sorted(maps.Keys(managers)) {
-		if err := l.settleManager(manager); err != nil {
+		if err := l.assignManager(manager); err != nil {
 			return err
 		}
 	}
-	for _, set := range []map[string]bool{l.names, l.labels} {
+	for _, set := range []map[string]bool{l.names, l.fragments} {
 		for _, name := range slices.Sorted(maps.Keys(set)) {
-			if err := l.settleName(name, func(string) bool { return true }); err != nil {
+			if err := l.assignName(name, func(string) bool { return true }); err != nil {
 				return err
 			}
 		}
 	}
-	l.settleQualifiers()
+	l.assignQualifiers()
 	return nil
 }
 
-// index makes the finder of all names that have a pseudonym.
-func (l *lexicon) index() {
+// buildFinder adds all names to be replaced to the finder.
+func (l *lexicon) buildFinder() {
 	for name := range l.names {
-		if !l.stays(name) {
+		if !l.isKept(name) {
 			l.finder.add(name, false)
 		}
 	}
-	for name := range l.labels {
+	for name := range l.fragments {
 		l.finder.add(name, true)
 	}
 }
 
-// managers lists the folded names of all queue managers and groups, and
-// whether each is declared on IBM i, where it has a library.
+// managers maps the upper-case names of all queue managers and groups to whether they are
+// on IBM i and so have a library.
 func (t *Transcript) managers() map[string]bool {
 	found := map[string]bool{}
 	note := func(name string, hasLibrary bool) {
@@ -138,43 +143,46 @@ func (t *Transcript) managers() map[string]bool {
 	return found
 }
 
-// settleManager gives a queue manager a pseudonym from which those of its
-// library and of its directory follow as their names follow from its own.
-func (l *lexicon) settleManager(manager string) error {
-	library := l.names[libraryOf(manager)] && l.given[libraryOf(manager)] == "" && !l.stays(libraryOf(manager))
-	err := l.settleName(manager, func(pseudonym string) bool { return !library || l.free(libraryOf(manager), libraryOf(pseudonym), true) })
-	if err != nil || l.given[manager] == "" {
+// assignManager assigns a queue manager's pseudonym and derives those of its library and
+// directory from it, as MQ derives the real names.
+func (l *lexicon) assignManager(manager string) error {
+	library := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isKept(libraryOf(manager))
+	err := l.assignName(manager, func(pseudonym string) bool {
+		return !library || l.isFree(libraryOf(manager), libraryOf(pseudonym), true)
+	})
+	if err != nil || l.pseudonyms[manager] == "" {
 		return err
 	}
-	pseudonym := l.given[manager]
+	pseudonym := l.pseudonyms[manager]
 	if library {
-		l.give(libraryOf(manager), libraryOf(pseudonym))
+		l.assign(libraryOf(manager), libraryOf(pseudonym))
 	}
-	if folder := folderOf(manager); folder != manager {
-		l.give(folder, folderOf(pseudonym))
+	if dir := directoryOf(manager); dir != manager {
+		l.assign(dir, directoryOf(pseudonym))
 	}
 	for name := range l.names {
-		if ending, ok := strings.CutPrefix(name, folderOf(manager)); ok && collision.MatchString(ending) {
-			l.give(name, folderOf(pseudonym)+ending)
+		if suffix, ok := strings.CutPrefix(name, directoryOf(manager)); ok && collisionSuffix.MatchString(suffix) {
+			l.assign(name, directoryOf(pseudonym)+suffix)
 		}
 	}
 	return nil
 }
 
-// collision ends the directory of a queue manager where the name was taken
-// (IBM Docs "Understanding queue manager names").
-var collision = regexp.MustCompile(`^\.[0-9]{3}$`)
+// collisionSuffix matches the suffix that MQ adds to a directory name that is already
+// taken (IBM Docs "Understanding queue manager names").
+var collisionSuffix = regexp.MustCompile(`^\.[0-9]{3}$`)
 
-// libraryOf gives the library that CRTMQM MQMLIB(*AUTO) makes of a name, as
-// long as it is unique (mqs.ini of IBM Docs: saturn.queue.manager, QMSATURN.Q).
+// libraryOf returns the library that CRTMQM MQMLIB(*AUTO) derives from a name if there is
+// no collision. IBM Docs example: saturn.queue.manager has QMSATURN.Q.
 func libraryOf(manager string) string { return "QM" + manager[:min(8, len(manager))] }
 
-// folderOf gives the directory of a queue manager: a dot is written as an
-// exclamation mark, a slash as an ampersand (IBM Docs "Understanding queue
-// manager names").
-func folderOf(manager string) string { return strings.NewReplacer(".", "!", "/", "&").Replace(manager) }
+// directoryOf returns a queue manager's directory name, with "!" for "." and "&" for "/"
+// (IBM Docs "Understanding queue manager names").
+func directoryOf(manager string) string {
+	return strings.NewReplacer(".", "!", "/", "&").Replace(manager)
+}
 
-// rename replaces the known names in a text. Log pieces stay.
+// rename replaces the known names in text. Segment names are kept.
 func (l *lexicon) rename(text string) string {
 	var out strings.Builder
 	for _, part := range l.finder.split(text) {
@@ -184,4 +192,84 @@ func (l *lexicon) rename(text string) string {
 		out.WriteString(part.text)
 	}
 	return out.String()
+}
+
+// Limits on the search for a free pseudonym. For a short name every candidate may be a
+// word of the transcript, so such words are accepted after strictAttempts.
+const (
+	maxAttempts    = 2000
+	strictAttempts = 1000
+)
+
+// assignName assigns a free pseudonym for which accept returns true.
+func (l *lexicon) assignName(name string, accept func(string) bool) error {
+	if l.pseudonyms[name] != "" || l.isKept(name) {
+		return nil
+	}
+	for attempt := range uint32(maxAttempts) {
+		pseudonym := l.generate(name, attempt)
+		if l.isFree(name, pseudonym, attempt < strictAttempts) && accept(pseudonym) {
+			l.assign(name, pseudonym)
+			return nil
+		}
+	}
+	return fmt.Errorf("no free pseudonym for a name of %d characters: too many names of that length", len(name))
+}
+
+// isFree reports whether a pseudonym is unused, contains no real name and has no special
+// meaning.
+func (l *lexicon) isFree(name, pseudonym string, avoidWords bool) bool {
+	return pseudonym != name && !l.names[pseudonym] && !l.fragments[pseudonym] && !l.taken[pseudonym] && !l.segments[pseudonym] &&
+		!l.isKept(pseudonym) && !vocabulary[pseudonym] && !(avoidWords && l.words[pseudonym]) && !l.finder.containsName(pseudonym) &&
+		strings.Contains(pseudonym, journalMark) == strings.Contains(name, journalMark) && segmentNameLength([]rune(pseudonym)) == 0
+}
+
+func (l *lexicon) assign(name, pseudonym string) {
+	l.pseudonyms[name], l.taken[pseudonym] = pseudonym, true
+}
+
+// journalMark is kept in every pseudonym, because plans use it to recognise messages
+// about journals (CPI70E3).
+const journalMark = "JRN"
+
+// generate derives a pseudonym with the name's length and character classes from the key.
+func (l *lexicon) generate(name string, attempt uint32) string {
+	sum := hmac.New(sha256.New, l.key)
+	sum.Write([]byte(name))
+	seed := binary.BigEndian.AppendUint32(nil, attempt)
+	var stream []byte
+	out := []rune(name)
+	for i, r := range out {
+		if i%sha256.Size == 0 {
+			sum.Write(seed)
+			stream = sum.Sum(nil)
+		}
+		switch b := rune(stream[i%sha256.Size]); {
+		case unicode.IsLetter(r):
+			out[i] = 'A' + b%26
+		case unicode.IsDigit(r):
+			out[i] = '0' + b%10
+		}
+	}
+	if at := strings.Index(name, journalMark); at >= 0 && len(name) > len(journalMark) {
+		copy(out[len([]rune(name[:at])):], []rune(journalMark))
+	}
+	return string(out)
+}
+
+// pseudonym returns a name's pseudonym in the same letter case. It returns false for an
+// unknown or exempt name.
+func (l *lexicon) pseudonym(name string) (string, bool) {
+	folded := strings.ToUpper(name)
+	upper := l.pseudonyms[folded]
+	if upper == "" || l.isKept(folded) {
+		return name, false
+	}
+	out, original := []rune(upper), []rune(name)
+	for i := range out {
+		if i < len(original) && unicode.IsLower(original[i]) {
+			out[i] = unicode.ToLower(out[i])
+		}
+	}
+	return string(out), true
 }

@@ -7,23 +7,30 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
-// maxSize bounds what is read of a transcript and of each file beside it. The
-// largest bodies are error logs; they are a few MiB.
+// maxSize limits a transcript and each attached file. The largest bodies, error logs, are
+// a few MiB.
 const maxSize = 256 << 20
 
-// byteOrderMark is what some editors put before UTF-8.
 var byteOrderMark = []byte("\xef\xbb\xbf")
 
-// Parse reads a transcript. Name is for messages only. Attach gives the
-// content of a plain file name in the transcript's own folder, for headers
-// that end with "= NAME"; it may be nil where there is no folder, and such a
-// header is an error then. What is wrong in the text comes back as a
-// [SyntaxError], never a partial transcript: a plan on half the facts could
-// let go too much.
+// Parse reads a transcript. The name is used in messages. Attach returns the contents of
+// a file in the transcript's directory, for headers that end with "= NAME"; if it is nil,
+// such headers are errors.
+//
+// Invalid input yields a [SyntaxError] and never a partial transcript, because a plan
+// from incomplete data could delete too much.
 func Parse(name string, r io.Reader, attach func(name string) ([]byte, error)) (*Transcript, error) {
 	text, err := readAll(r, sizeOf(r))
 	if err != nil {
@@ -36,13 +43,13 @@ func Parse(name string, r io.Reader, attach func(name string) ([]byte, error)) (
 	if err := p.lines(bytes.TrimPrefix(text, byteOrderMark)); err != nil {
 		return nil, err
 	}
-	if err := p.declared(); err != nil {
+	if err := p.checkDeclarations(); err != nil {
 		return nil, err
 	}
 	return &Transcript{entries: p.entries, warnings: p.warnings()}, nil
 }
 
-// sizeOf gives how much there is to read, as far as the reader knows.
+// sizeOf returns the size of r if known, or 0.
 func sizeOf(r io.Reader) int64 {
 	switch r := r.(type) {
 	case interface{ Stat() (fs.FileInfo, error) }:
@@ -55,9 +62,9 @@ func sizeOf(r io.Reader) int64 {
 	return 0
 }
 
-// readAll reads up to maxSize bytes and one more. It reads straight into memory of
-// the size that is expected: transcripts of large groups have many megabytes, and
-// clearing or moving them takes longer than reading them.
+// readAll reads up to maxSize+1 bytes. It allocates the expected size up front:
+// transcripts of large groups have many megabytes, and growing the buffer takes longer
+// than reading them.
 func readAll(r io.Reader, expected int64) ([]byte, error) {
 	text := make([]byte, min(expected, maxSize)+1)
 	for n := 0; ; {
@@ -65,10 +72,10 @@ func readAll(r io.Reader, expected int64) ([]byte, error) {
 			more, err := io.ReadAll(io.LimitReader(r, maxSize+1-int64(n)))
 			return append(text, more...), err
 		}
-		read, err := r.Read(text[n:])
-		n += read
+		count, err := r.Read(text[n:])
+		n += count
 		switch {
-		case errors.Is(err, io.EOF): // itself: a reader whose end is missing says io.ErrUnexpectedEOF
+		case errors.Is(err, io.EOF): // a truncated stream returns io.ErrUnexpectedEOF instead
 			return text[:n], nil
 		case err != nil:
 			return text[:n], err
@@ -78,16 +85,16 @@ func readAll(r io.Reader, expected int64) ([]byte, error) {
 
 // parser collects entries line by line.
 type parser struct {
-	file    string
-	attach  func(name string) ([]byte, error)
-	entries []entry
-	at      []int // the line of each entry's header
-	doubts  []doubt
+	file         string
+	attach       func(name string) ([]byte, error)
+	entries      []entry
+	headerLines  []int // line number of each entry
+	lineWarnings []lineWarning
 
-	open    *header // the block whose body is being read; nil before the first and after a directive
-	began   bool    // a block was seen: what belongs to no body is a mistake from here on
-	body    []byte  // of it so far, in the place where the file's text is: nothing of it is needed any more
-	newline bool    // the last line read ended with one
+	current   *header // the block being read; nil before the first and after a directive
+	seenBlock bool    // after the first block, text outside a body is an error
+	body      []byte  // of the current block; overwrites input that was already consumed
+	newline   bool    // the last line read ended with a newline
 }
 
 func (p *parser) lines(text []byte) error {
@@ -96,86 +103,84 @@ func (p *parser) lines(text []byte) error {
 		raw, text, p.newline = bytes.Cut(text, []byte("\n"))
 		raw = bytes.TrimSuffix(raw, []byte("\r"))
 		if !utf8.Valid(raw) {
-			return p.fail(line, "not UTF-8: a body of other bytes is written BASE64", nil)
+			return p.fail(line, "not UTF-8: encode the body as BASE64", nil)
 		}
 		if err := p.line(line, raw); err != nil {
 			return err
 		}
 	}
-	return p.close(true)
+	return p.finishBlock(true)
 }
 
 func (p *parser) line(line int, text []byte) error {
-	if bytes.HasPrefix(text, []byte(mark)) {
-		return p.header(line, string(text[len(mark):]))
+	if bytes.HasPrefix(text, []byte(headerPrefix)) {
+		return p.header(line, string(text[len(headerPrefix):]))
 	}
-	p.doubtLine(line, text)
+	p.warnMalformedHeader(line, text)
 	switch {
-	case p.open != nil && p.open.attach == "":
+	case p.current != nil && p.current.attach == "":
 		return p.bodyLine(line, text)
-	case !p.began || len(bytes.TrimSpace(text)) == 0 || text[0] == '#':
+	case !p.seenBlock || len(bytes.TrimSpace(text)) == 0 || text[0] == '#':
 		return nil // comment
-	case p.open != nil:
-		return p.fail(line, "this belongs to no answer: the body is in the file "+p.open.attach, nil)
+	case p.current != nil:
+		return p.fail(line, "unexpected text: the body is in the file "+p.current.attach, nil)
 	default:
-		return p.fail(line, "this belongs to no answer: a directive has no body", nil)
+		return p.fail(line, "unexpected text: a directive has no body", nil)
 	}
 }
 
 func (p *parser) header(line int, text string) error {
-	if err := p.close(false); err != nil {
+	if err := p.finishBlock(false); err != nil {
 		return err
 	}
 	h, err := parseHeader(text)
 	if err != nil {
 		return p.fail(line, "header", err)
 	}
-	p.entries, p.at = append(p.entries, h.entry), append(p.at, line)
+	p.entries, p.headerLines = append(p.entries, h.entry), append(p.headerLines, line)
 	if _, ok := h.entry.(*block); ok {
-		p.open, p.began = &h, true
+		p.current, p.seenBlock = &h, true
 	}
 	return nil
 }
 
-// bodyLine adds a line to the open block. A line that begins with the mark or
-// with a backslash was written with a backslash before it; any other line
-// that begins with one lost it, or never had it, and nobody knows which.
+// bodyLine adds a line to the current block, removing the backslash that escapes a header
+// prefix or another backslash. Any other leading backslash is ambiguous and an error.
 func (p *parser) bodyLine(line int, text []byte) error {
 	if p.body == nil {
 		p.body = text[:0]
 	}
 	if len(text) > 0 && text[0] == '\\' {
 		text = text[1:]
-		if !bytes.HasPrefix(text, []byte(mark)) && !bytes.HasPrefix(text, []byte(`\`)) {
-			return p.fail(line, `a body line that begins with \ is written with another \ before it`, nil)
+		if !bytes.HasPrefix(text, []byte(headerPrefix)) && !bytes.HasPrefix(text, []byte(`\`)) {
+			return p.fail(line, `a body line that begins with \ must be escaped with another \`, nil)
 		}
 	}
-	p.body = append(append(p.body, text...), '\n') // never beyond the line that was just read
+	p.body = append(append(p.body, text...), '\n') // never writes past the line just read
 	return nil
 }
 
-// close ends the open block and gives it its body; last says that the file
-// ends here.
-func (p *parser) close(last bool) error {
-	h := p.open
+// finishBlock completes the current block.
+func (p *parser) finishBlock(atEOF bool) error {
+	h := p.current
 	if h == nil {
 		return nil
 	}
-	line := p.at[len(p.at)-1]
+	line := p.headerLines[len(p.headerLines)-1]
 	body := slices.Clip(p.body)
-	p.open, p.body = nil, nil
+	p.current, p.body = nil, nil
 	if h.attach != "" {
 		var err error
 		if body, err = p.attached(h.attach); err != nil {
-			return p.fail(line, "body of "+h.entry.(*block).question().String(), err)
+			return p.fail(line, "body of "+h.entry.(*block).query().String(), err)
 		}
 	}
 	if h.base64 {
-		if last && h.attach == "" && !p.newline {
+		if atEOF && h.attach == "" && !p.newline {
 			return p.fail(line, "the file ends inside this BASE64 body", nil)
 		}
 		var err error
-		if body, err = decode(body); err != nil {
+		if body, err = decodeBase64(body); err != nil {
 			return p.fail(line, "BASE64 body", err)
 		}
 	}
@@ -185,7 +190,7 @@ func (p *parser) close(last bool) error {
 
 func (p *parser) attached(name string) ([]byte, error) {
 	if p.attach == nil {
-		return nil, fmt.Errorf("file %s: this transcript lies in no folder", name)
+		return nil, fmt.Errorf("file %s: attachments are not available for this transcript", name)
 	}
 	body, err := p.attach(name)
 	if err != nil {
@@ -194,10 +199,10 @@ func (p *parser) attached(name string) ([]byte, error) {
 	return body, nil
 }
 
-// declared checks that every name is declared once, that zones and members
-// speak of declared ones, and that what the host answers will be asked for. A
-// declaration may stand below its use.
-func (p *parser) declared() error {
+// checkDeclarations checks that each name is declared once, that zones and members refer
+// to declared names, and that no agent-state block would be ignored. A declaration may
+// follow its use.
+func (p *parser) checkDeclarations() error {
 	names, groups := map[string]bool{}, map[string]bool{}
 	members := map[member]bool{}
 	rules := []func(e entry) string{
@@ -235,20 +240,194 @@ func (p *parser) declared() error {
 	}
 	for _, rule := range rules {
 		for i, e := range p.entries {
-			if wrong := rule(e); wrong != "" {
-				return p.fail(p.at[i], wrong, nil)
+			if problem := rule(e); problem != "" {
+				return p.fail(p.headerLines[i], problem, nil)
 			}
 		}
 	}
 	known := slices.Sorted(maps.Keys(names))
-	if at, wrong := hostMistake(p.entries, known); wrong != "" {
-		return p.fail(p.at[at], wrong, nil)
+	if at, problem := checkAgentBlocks(p.entries, known); problem != "" {
+		return p.fail(p.headerLines[at], problem, nil)
 	}
-	p.doubtNames(known)
-	p.doubtStructures()
+	p.warnUndeclared(known)
+	p.warnIgnoredGroupBlocks()
 	return nil
 }
 
-func (p *parser) fail(line int, what string, err error) error {
-	return &SyntaxError{File: p.file, Line: line, What: what, Err: err}
+func (p *parser) fail(line int, msg string, err error) error {
+	return &SyntaxError{File: p.file, Line: line, Msg: msg, Err: err}
+}
+
+// Open reads a transcript file. Attached body files must be regular files in the same
+// directory. Invalid input yields a [SyntaxError].
+func Open(path string) (*Transcript, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, fmt.Errorf("opening transcript: %w", err)
+	}
+	defer file.Close()
+	dir, err := os.OpenRoot(filepath.Dir(path))
+	if err != nil {
+		return nil, fmt.Errorf("opening the directory of transcript %s: %w", path, err)
+	}
+	defer dir.Close()
+	return Parse(path, file, func(name string) ([]byte, error) { return readAttachment(dir, name) })
+}
+
+// readAttachment reads a regular file in dir. It rejects symbolic links, so that only
+// files shipped with the transcript are read.
+func readAttachment(dir *os.Root, name string) ([]byte, error) {
+	info, err := dir.Lstat(name)
+	if err != nil {
+		return nil, err
+	}
+	if info.Mode()&fs.ModeType != 0 {
+		return nil, errors.New("not a regular file")
+	}
+	file, err := dir.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	body, err := readAll(file, info.Size())
+	if err != nil {
+		return nil, err
+	}
+	if len(body) > maxSize {
+		return nil, fmt.Errorf("more than %d MiB", maxSize>>20)
+	}
+	return body, nil
+}
+
+// SyntaxError reports invalid input at a 1-based Line of File. Msg and Err may contain
+// raw text from the file; Error escapes control characters.
+type SyntaxError struct {
+	File string
+	Line int
+	Msg  string
+	Err  error // the cause; may be nil
+}
+
+func (e *SyntaxError) Error() string {
+	text := fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Msg)
+	if e.Err != nil {
+		text += ": " + e.Err.Error()
+	}
+	return escapeControls(text)
+}
+
+func (e *SyntaxError) Unwrap() error { return e.Err }
+
+// escapeControls escapes non-printable characters, including text direction marks, so
+// that an untrusted file cannot forge or colour terminal output.
+func escapeControls(text string) string {
+	var out strings.Builder
+	for i, r := range text {
+		switch {
+		case r == utf8.RuneError && text[i] != "\uFFFD"[0]:
+			fmt.Fprintf(&out, `\x%02x`, text[i])
+		case strconv.IsPrint(r):
+			out.WriteRune(r)
+		default:
+			quoted := strconv.QuoteRune(r)
+			out.WriteString(quoted[1 : len(quoted)-1])
+		}
+	}
+	return out.String()
+}
+
+// Warnings returns likely mistakes that are not errors: malformed headers, blocks for
+// undeclared queue managers, and group displays that plans ignore. They are in file order
+// and begin with file:line. A recorded transcript has none.
+func (t *Transcript) Warnings() []string { return slices.Clone(t.warnings) }
+
+// malformedHeader matches a header prefix that is indented, contains blanks or lacks one
+// ">".
+var malformedHeader = regexp.MustCompile(`^[ \t]*>[ \t]*>[ \t]*>?[ \t]*([A-Za-z][A-Za-z0-9]*)`)
+
+// directives lists the header keywords other than languages.
+var directives = []string{"CLOCK", "QMGR", "QSG", "ZONE", "MEMBER", "ERROR"}
+
+// warnMalformedHeader warns of a line that resembles a header. The line is still treated
+// as text, so that a body can contain anything.
+func (p *parser) warnMalformedHeader(line int, text []byte) {
+	for len(text) > 0 && (text[0] == ' ' || text[0] == '\t') {
+		text = text[1:]
+	}
+	if len(text) == 0 || text[0] != '>' {
+		return
+	}
+	found := malformedHeader.FindSubmatch(text)
+	if found == nil {
+		return
+	}
+	word := strings.ToUpper(string(found[1]))
+	if slices.Contains(directives, word) || mq.Language(word).Known() {
+		p.warn(line, fmt.Sprintf("not a header: a header begins with %s at the start of the line, as in %s %s", headerPrefix, headerPrefix, word))
+	}
+}
+
+// warnUndeclared warns once of each undeclared name in a block or clock. Names are
+// case-sensitive (IBM Docs "Rules for naming IBM MQ objects").
+func (p *parser) warnUndeclared(declared []string) {
+	seen := map[string]bool{}
+	for i, e := range p.entries {
+		name := ""
+		switch e := e.(type) {
+		case *block:
+			name = e.manager
+		case *clock:
+			name = e.manager
+		}
+		if name == "" || seen[name] || slices.Contains(declared, name) {
+			continue
+		}
+		seen[name] = true
+		p.warn(p.headerLines[i], fmt.Sprintf("%s is not declared by a QMGR, QSG or MEMBER line, so plans ignore its data%s", name, suggestName(name, declared)))
+	}
+}
+
+// structureDisplay matches a display of a group's structures or log usage, as normalised
+// by [classify.Spelling], and captures the object name.
+var structureDisplay = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
+
+// warnIgnoredGroupBlocks warns of blocks that group plans ignore: they query all
+// structures together, and send each query only once.
+func (p *parser) warnIgnoredGroupBlocks() {
+	first := map[queryKey]*block{}
+	for i, e := range p.entries {
+		b, ok := e.(*block)
+		if !ok || !slices.Contains([]mq.Language{mq.MQSC, mq.Job, mq.IDCAMS, mq.DB2}, b.language) {
+			continue
+		}
+		at := b.key()
+		switch found := structureDisplay.FindStringSubmatch(at.text); {
+		case found == nil && b.language == mq.MQSC:
+		case len(found) > 1 && strings.Trim(found[1], "'*") != "":
+			p.warn(p.headerLines[i], fmt.Sprintf("the bundled plugins query (*) and ignore this block; change the header to %s", classify.VerbObject(b.language, b.text)))
+		case first[at] == nil:
+			first[at] = b
+		case !sameResponse(first[at], b):
+			p.warn(p.headerLines[i], "this query has a different response above, and plans use only that one")
+		}
+	}
+}
+
+func (p *parser) warn(line int, text string) {
+	p.lineWarnings = append(p.lineWarnings, lineWarning{line, text})
+}
+
+type lineWarning struct {
+	line int
+	text string
+}
+
+// warnings returns the formatted warnings in file order.
+func (p *parser) warnings() []string {
+	slices.SortStableFunc(p.lineWarnings, func(a, b lineWarning) int { return a.line - b.line })
+	var list []string
+	for _, d := range p.lineWarnings {
+		list = append(list, escapeControls(fmt.Sprintf("%s:%d: %s", p.file, d.line, d.text)))
+	}
+	return list
 }

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -16,8 +18,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// read parses a transcript whose bodies may stand in the given files.
-func read(text string, files map[string]string) (*Transcript, error) {
+// parseText parses a transcript with the given attached files.
+func parseText(text string, files map[string]string) (*Transcript, error) {
 	return Parse("t.mqt", strings.NewReader(text), func(name string) ([]byte, error) {
 		body, ok := files[name]
 		if !ok {
@@ -27,7 +29,7 @@ func read(text string, files map[string]string) (*Transcript, error) {
 	})
 }
 
-func ask(t *testing.T, p *Player, language mq.Language, manager, text string) string {
+func mustQuery(t *testing.T, p *Player, language mq.Language, manager, text string) string {
 	t.Helper()
 	got, err := p.Ask(context.Background(), mq.Question{Language: language, QueueManager: manager, Text: text})
 	if err != nil {
@@ -36,44 +38,44 @@ func ask(t *testing.T, p *Player, language mq.Language, manager, text string) st
 	return string(got.Body)
 }
 
-// TestGrammar holds each sentence on the format against the reader.
+// TestGrammar checks each rule of the format in docs/transcript.md.
 func TestGrammar(t *testing.T) {
 	const header = ">>> FILE QM1: /etc/x\n"
 	tests := map[string]struct {
 		text string
 		want string
 	}{
-		"comment before the first block":       {"words\n\\words\n# words\n" + header + "a\n", "a\n"},
-		"words after a leading directive":      {">>> CLOCK 2026-05-28T02:00:00Z\nwords\n" + header + "a\n", "a\n"},
-		"comment in a header":                  {">>> FILE QM1: /etc/x \t# it's this\na\n", "a\n"},
-		"no comment without blanks around":     {">>> FILE QM1: /etc/x#y\nb\n" + header + "a\n", "a\n"},
-		"a comment's sign in a body":           {header + "# a # b\n", "# a # b\n"},
-		"escaped mark":                         {header + "\\>>> a\n", ">>> a\n"},
-		"escaped backslash":                    {header + "\\\\a\n", "\\a\n"},
-		"backslash within a line":              {header + "C:\\a\n", "C:\\a\n"},
-		"mark within a line":                   {header + " >>> a\n", " >>> a\n"},
-		"body in a file":                       {">>> FILE QM1: /etc/x = BODY.LOG   # beside\n", "from a file"},
-		"nothing but comment after it":         {">>> FILE QM1: /etc/x = BODY.LOG\n\n# words\n", "from a file"},
-		"BASE64":                               {">>> FILE QM1: /etc/x BASE64\nAAH/\n", "\x00\x01\xff"},
-		"BASE64 in lines":                      {">>> FILE QM1: /etc/x BASE64\nAA\n\nH/\n", "\x00\x01\xff"},
-		"BASE64 in a file":                     {">>> FILE QM1: /etc/x = PACKED BASE64\n", "\x00\x01\xff"},
-		"byte order mark":                      {"\xef\xbb\xbf" + header + "a\n", "a\n"},
-		"carriage returns":                     {">>> FILE QM1: /etc/x\r\na\r\nb\r\n", "a\nb\n"},
-		"last line without an end":             {header + "a", "a\n"},
-		"empty lines belong to the body":       {header + "a\n\n", "a\n\n"},
-		"no body":                              {header, ""},
-		"UTF-8":                                {header + "Gr\u00fc\u00dfe\n", "Gr\u00fc\u00dfe\n"},
-		"a directive ends a body":              {header + "a\n>>> CLOCK 2026-05-28T02:00:00Z\n\n# words\n", "a\n"},
-		"white space in a header":              {">>>  FILE\tQM1 :   /etc/x  \na\n", "a\n"},
-		"an equals sign that belongs to words": {">>> FILE QM1: a = 'b'\nx\n" + header + "a\n", "a\n"},
+		"comment before the first block":   {"words\n\\words\n# words\n" + header + "a\n", "a\n"},
+		"words after a leading directive":  {">>> CLOCK 2026-05-28T02:00:00Z\nwords\n" + header + "a\n", "a\n"},
+		"comment in a header":              {">>> FILE QM1: /etc/x \t# it's this\na\n", "a\n"},
+		"no comment without blanks around": {">>> FILE QM1: /etc/x#y\nb\n" + header + "a\n", "a\n"},
+		"hash sign in a body":              {header + "# a # b\n", "# a # b\n"},
+		"escaped header prefix":            {header + "\\>>> a\n", ">>> a\n"},
+		"escaped backslash":                {header + "\\\\a\n", "\\a\n"},
+		"backslash within a line":          {header + "C:\\a\n", "C:\\a\n"},
+		"header prefix within a line":      {header + " >>> a\n", " >>> a\n"},
+		"body in a file":                   {">>> FILE QM1: /etc/x = BODY.LOG   # beside\n", "from a file"},
+		"nothing but comment after it":     {">>> FILE QM1: /etc/x = BODY.LOG\n\n# words\n", "from a file"},
+		"BASE64":                           {">>> FILE QM1: /etc/x BASE64\nAAH/\n", "\x00\x01\xff"},
+		"BASE64 in lines":                  {">>> FILE QM1: /etc/x BASE64\nAA\n\nH/\n", "\x00\x01\xff"},
+		"BASE64 in a file":                 {">>> FILE QM1: /etc/x = PACKED BASE64\n", "\x00\x01\xff"},
+		"byte order mark":                  {"\xef\xbb\xbf" + header + "a\n", "a\n"},
+		"carriage returns":                 {">>> FILE QM1: /etc/x\r\na\r\nb\r\n", "a\nb\n"},
+		"last line without an end":         {header + "a", "a\n"},
+		"empty lines belong to the body":   {header + "a\n\n", "a\n\n"},
+		"no body":                          {header, ""},
+		"UTF-8":                            {header + "Gr\u00fc\u00dfe\n", "Gr\u00fc\u00dfe\n"},
+		"a directive ends a body":          {header + "a\n>>> CLOCK 2026-05-28T02:00:00Z\n\n# words\n", "a\n"},
+		"white space in a header":          {">>>  FILE\tQM1 :   /etc/x  \na\n", "a\n"},
+		"equals sign in the query":         {">>> FILE QM1: a = 'b'\nx\n" + header + "a\n", "a\n"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got, err := read(test.text, map[string]string{"BODY.LOG": "from a file", "PACKED": "AAH/"})
+			got, err := parseText(test.text, map[string]string{"BODY.LOG": "from a file", "PACKED": "AAH/"})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if body := ask(t, got.Player(), mq.File, "QM1", "/etc/x"); body != test.want {
+			if body := mustQuery(t, got.Player(), mq.File, "QM1", "/etc/x"); body != test.want {
 				t.Errorf("body %q, want %q", body, test.want)
 			}
 		})
@@ -84,68 +86,68 @@ func TestSyntaxErrors(t *testing.T) {
 	tests := map[string]struct {
 		text string
 		line int
-		say  string
+		want string
 	}{
-		"unknown language":      {"\n>>> RPG QM1: X\n", 2, `"RPG" is neither a language nor a directive`},
-		"lower case language":   {">>> sql QM1: X\n", 1, "neither a language"},
-		"empty header":          {">>>\n", 1, "says nothing"},
-		"no queue manager":      {">>> MQSC : DISPLAY QMGR\n", 1, "names no queue manager"},
-		"two words for a name":  {">>> MQSC QM 1: DISPLAY QMGR\n", 1, "one word"},
-		"no question":           {">>> MQSC QM1\n", 1, "asks nothing"},
-		"path for a file":       {">>> FILE Q: x = a/b\n", 1, "not a plain file name"},
-		"parent for a file":     {">>> FILE Q: x = ..\n", 1, "not a plain file name"},
-		"backslash for a file":  {">>> FILE Q: x = a\\b\n", 1, "not a plain file name"},
-		"absolute file":         {">>> FILE Q: x = /etc/passwd\n", 1, "not a plain file name"},
-		"two files":             {">>> FILE Q: x = A = B\n", 1, "ends with more"},
-		"BASE64 twice":          {">>> FILE Q: x BASE64 BASE64\nAAH/\n", 1, "ends with more"},
-		"missing file":          {"\n\n>>> FILE Q: x = GONE\n", 3, "file GONE: file does not exist"},
-		"body under a file":     {">>> FILE Q: x = BODY\na\n", 2, "the body is in the file BODY"},
-		"cut in BASE64":         {">>> FILE Q: x BASE64\nAAH\n", 1, "was the file cut?"},
-		"cut at a group":        {">>> FILE Q: x BASE64\nAAH/", 1, "ends inside this BASE64 body"},
-		"cut before BASE64":     {">>> FILE Q: x BASE64\n", 1, "was the file cut?"},
-		"not UTF-8":             {">>> FILE Q: x\na\n\xff\n", 3, "not UTF-8"},
-		"lost backslash":        {">>> FILE Q: x\n\\a\n", 2, `written with another \`},
-		"two queue managers":    {">>> QMGR Q ibmi\n>>> QMGR Q zos\n", 2, "Q is declared twice"},
-		"group and manager":     {">>> QMGR Q zos\n>>> QSG Q zos\n", 2, "Q is declared twice"},
-		"platform":              {">>> QMGR Q vms\n", 1, "vms"},
-		"group not on zos":      {">>> QSG Q ibmi\n", 1, "on zos"},
-		"platform missing":      {">>> QMGR Q\n", 1, "QMGR is written"},
-		"clock without offset":  {">>> CLOCK 2026-05-28T02:00:00\n", 1, "is not a time"},
-		"clock of nothing":      {">>> CLOCK\n", 1, "CLOCK is written"},
-		"clock of no day":       {">>> CLOCK Q 2026-02-30T02:00:00Z\n", 1, "is not a time"},
-		"zone":                  {">>> QMGR Q ibmi\n>>> ZONE Q Europe/Nowhere\n", 2, "zone of Q"},
-		"zone of the reader":    {">>> QMGR Q ibmi\n>>> ZONE Q Local\n", 2, "Local"},
-		"zone of nobody":        {">>> ZONE Q Europe/Berlin\n", 1, "zone of Q"},
-		"member of nothing":     {">>> MEMBER Q G active\n", 1, "no QSG line"},
-		"member in a strange":   {">>> QSG G zos\n>>> MEMBER Q G asleep\n", 2, "MEMBER is written"},
-		"member twice":          {">>> QSG G zos\n>>> MEMBER Q G ended\n>>> MEMBER Q G active\n", 3, "twice"},
-		"words after directive": {">>> FILE Q: x\n>>> CLOCK 2026-05-28T02:00:00Z\nwords\n", 3, "a directive has no body"},
-		"error of nothing":      {">>> ERROR\n", 1, "neither a language"},
+		"unknown language":           {"\n>>> RPG QM1: X\n", 2, `"RPG" is neither a language nor a directive`},
+		"lower case language":        {">>> sql QM1: X\n", 1, "neither a language"},
+		"empty header":               {">>>\n", 1, "empty header"},
+		"no queue manager":           {">>> MQSC : DISPLAY QMGR\n", 1, "names no queue manager"},
+		"two words for a name":       {">>> MQSC QM 1: DISPLAY QMGR\n", 1, "one word"},
+		"no query":                   {">>> MQSC QM1\n", 1, "has no query"},
+		"path for a file":            {">>> FILE Q: x = a/b\n", 1, "not a plain file name"},
+		"parent for a file":          {">>> FILE Q: x = ..\n", 1, "not a plain file name"},
+		"backslash for a file":       {">>> FILE Q: x = a\\b\n", 1, "not a plain file name"},
+		"absolute file":              {">>> FILE Q: x = /etc/passwd\n", 1, "not a plain file name"},
+		"two files":                  {">>> FILE Q: x = A = B\n", 1, "has extra text"},
+		"BASE64 twice":               {">>> FILE Q: x BASE64 BASE64\nAAH/\n", 1, "has extra text"},
+		"missing file":               {"\n\n>>> FILE Q: x = GONE\n", 3, "file GONE: file does not exist"},
+		"body under a file":          {">>> FILE Q: x = BODY\na\n", 2, "the body is in the file BODY"},
+		"cut in BASE64":              {">>> FILE Q: x BASE64\nAAH\n", 1, "may be truncated"},
+		"cut at a group":             {">>> FILE Q: x BASE64\nAAH/", 1, "ends inside this BASE64 body"},
+		"cut before BASE64":          {">>> FILE Q: x BASE64\n", 1, "may be truncated"},
+		"not UTF-8":                  {">>> FILE Q: x\na\n\xff\n", 3, "not UTF-8"},
+		"lost backslash":             {">>> FILE Q: x\n\\a\n", 2, `escaped with another \`},
+		"two queue managers":         {">>> QMGR Q ibmi\n>>> QMGR Q zos\n", 2, "Q is declared twice"},
+		"group and manager":          {">>> QMGR Q zos\n>>> QSG Q zos\n", 2, "Q is declared twice"},
+		"platform":                   {">>> QMGR Q vms\n", 1, "vms"},
+		"group not on zos":           {">>> QSG Q ibmi\n", 1, "on zos"},
+		"platform missing":           {">>> QMGR Q\n", 1, "invalid QMGR directive"},
+		"clock without offset":       {">>> CLOCK 2026-05-28T02:00:00\n", 1, "is not a time"},
+		"clock without time":         {">>> CLOCK\n", 1, "invalid CLOCK directive"},
+		"clock with invalid day":     {">>> CLOCK Q 2026-02-30T02:00:00Z\n", 1, "is not a time"},
+		"zone":                       {">>> QMGR Q ibmi\n>>> ZONE Q Europe/Nowhere\n", 2, "zone of Q"},
+		"zone Local":                 {">>> QMGR Q ibmi\n>>> ZONE Q Local\n", 2, "Local"},
+		"zone of undeclared name":    {">>> ZONE Q Europe/Berlin\n", 1, "zone of Q"},
+		"member of undeclared group": {">>> MEMBER Q G active\n", 1, "no QSG line"},
+		"invalid member state":       {">>> QSG G zos\n>>> MEMBER Q G asleep\n", 2, "invalid MEMBER directive"},
+		"member twice":               {">>> QSG G zos\n>>> MEMBER Q G ended\n>>> MEMBER Q G active\n", 3, "twice"},
+		"words after directive":      {">>> FILE Q: x\n>>> CLOCK 2026-05-28T02:00:00Z\nwords\n", 3, "a directive has no body"},
+		"error without language":     {">>> ERROR\n", 1, "neither a language"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, err := read(test.text, map[string]string{"BODY": "x"})
+			_, err := parseText(test.text, map[string]string{"BODY": "x"})
 			var syntax *SyntaxError
 			if !errors.As(err, &syntax) {
 				t.Fatalf("error %v, want a SyntaxError", err)
 			}
-			if syntax.File != "t.mqt" || syntax.Line != test.line || !strings.Contains(err.Error(), test.say) {
-				t.Errorf("error %v, want line %d and %q", err, test.line, test.say)
+			if syntax.File != "t.mqt" || syntax.Line != test.line || !strings.Contains(err.Error(), test.want) {
+				t.Errorf("error %v, want line %d and %q", err, test.line, test.want)
 			}
 		})
 	}
 }
 
-func TestNoFolder(t *testing.T) {
+func TestAttachmentWithoutDirectory(t *testing.T) {
 	if _, err := Parse("t", strings.NewReader(">>> FILE Q: x = NAME\n"), nil); err == nil {
-		t.Error("a body from a file was read without a folder")
+		t.Error("attachment was accepted without a directory")
 	}
 }
 
-func TestOpenReadsBesideAndNowhereElse(t *testing.T) {
-	folder := t.TempDir()
+func TestOpenReadsOnlyRegularAttachments(t *testing.T) {
+	dir := t.TempDir()
 	write := func(name, text string) {
-		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -153,28 +155,28 @@ func TestOpenReadsBesideAndNowhereElse(t *testing.T) {
 	write("good.mqt", ">>> FILE Q: x = AMQERR01.LOG\n")
 	write("link.mqt", ">>> FILE Q: x = LINK\n")
 	write("dir.mqt", ">>> FILE Q: x = DIR\n")
-	if err := os.Symlink("AMQERR01.LOG", filepath.Join(folder, "LINK")); err != nil {
+	if err := os.Symlink("AMQERR01.LOG", filepath.Join(dir, "LINK")); err != nil {
 		t.Skip(err)
 	}
-	if err := os.Mkdir(filepath.Join(folder, "DIR"), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Join(dir, "DIR"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	got, err := Open(filepath.Join(folder, "good.mqt"))
+	got, err := Open(filepath.Join(dir, "good.mqt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if body := ask(t, got.Player(), mq.File, "Q", "x"); body != "log\n" {
+	if body := mustQuery(t, got.Player(), mq.File, "Q", "x"); body != "log\n" {
 		t.Errorf("body %q", body)
 	}
 	for _, name := range []string{"link.mqt", "dir.mqt", "gone.mqt"} {
-		if _, err := Open(filepath.Join(folder, name)); err == nil {
+		if _, err := Open(filepath.Join(dir, name)); err == nil {
 			t.Errorf("%s was read", name)
 		}
 	}
 }
 
 func TestTargets(t *testing.T) {
-	got, err := read(`>>> QSG QSG1 zos
+	got, err := parseText(`>>> QSG QSG1 zos
 >>> MEMBER QM01 QSG1 active
 >>> MEMBER QM02 QSG1 ended
 >>> ZONE QM01 Europe/Berlin
@@ -202,7 +204,7 @@ x
 }
 
 func TestClock(t *testing.T) {
-	got, err := read(">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> CLOCK Q 2026-05-28T03:00:00Z\n>>> CLOCK 2026-05-28T04:00:00Z\n", nil)
+	got, err := parseText(">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> CLOCK Q 2026-05-28T03:00:00Z\n>>> CLOCK 2026-05-28T04:00:00Z\n", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,19 +214,19 @@ func TestClock(t *testing.T) {
 		}
 	}
 	if _, ok := (&Transcript{}).Clock("Q"); ok {
-		t.Error("a transcript without CLOCK knows the time")
+		t.Error("a transcript without CLOCK returned a time")
 	}
 }
 
 func TestSyntaxErrorUnwraps(t *testing.T) {
-	_, err := read(">>> FILE Q: x = GONE\n", nil)
+	_, err := parseText(">>> FILE Q: x = GONE\n", nil)
 	if !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("%v does not wrap the cause", err)
 	}
 }
 
-// written gives the canonical form.
-func written(t interface{ Fatal(...any) }, transcript *Transcript) string {
+// canonicalText returns the output of WriteTo.
+func canonicalText(t interface{ Fatal(...any) }, transcript *Transcript) string {
 	var out bytes.Buffer
 	if _, err := transcript.WriteTo(&out); err != nil {
 		t.Fatal(err)
@@ -241,7 +243,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(">>> FILE Q: x BASE64\nAAH/\n>>> ERROR MQSC Q: DISPLAY LOG # x\n\\>>> y\n")
 	f.Add("\xef\xbb\xbf>>> QSG G zos\r\n>>> MEMBER A G ended\r\n>>> ZONE A UTC\r\n>>> HOLD A\r\n>>> SYSLOG A = B\r\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		first, err := read(text, map[string]string{"B": "b"})
+		first, err := parseText(text, map[string]string{"B": "b"})
 		if err != nil {
 			var syntax *SyntaxError
 			if !errors.As(err, &syntax) {
@@ -249,21 +251,21 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		once := written(t, first)
+		once := canonicalText(t, first)
 		second, err := Parse("again", strings.NewReader(once), nil)
 		if err != nil {
-			t.Fatalf("canonical form is not read: %v\n%s", err, once)
+			t.Fatalf("cannot parse canonical form: %v\n%s", err, once)
 		}
 		if diff := cmp.Diff(fmt.Sprintf("%+v", dump(first)), fmt.Sprintf("%+v", dump(second))); diff != "" {
 			t.Fatal(diff)
 		}
-		if again := written(t, second); again != once {
-			t.Fatal(cmp.Diff(once, again))
+		if reparsed := canonicalText(t, second); reparsed != once {
+			t.Fatal(cmp.Diff(once, reparsed))
 		}
 	})
 }
 
-// dump gives the entries by value.
+// dump formats the entries for comparison.
 func dump(t *Transcript) []string {
 	var out []string
 	for _, e := range t.entries {
@@ -274,4 +276,124 @@ func dump(t *Transcript) []string {
 		out = append(out, line)
 	}
 	return out
+}
+
+// The whole input is read, whatever the expected size and chunking.
+func TestReadAll(t *testing.T) {
+	text := []byte(strings.Repeat("0123456789", 100))
+	for _, expected := range []int64{0, 1, 999, 1000, 1001, 5000} {
+		for name, r := range map[string]io.Reader{
+			"whole": bytes.NewReader(text), "bytes": iotest.OneByteReader(bytes.NewReader(text)),
+			"end with data": iotest.DataErrReader(bytes.NewReader(text)),
+		} {
+			if got, err := readAll(r, expected); err != nil || !bytes.Equal(got, text) {
+				t.Errorf("%s, %d expected: %d bytes, %v", name, expected, len(got), err)
+			}
+		}
+	}
+}
+
+// Truncated input is never mistaken for complete input.
+func TestReadAllReportsErrors(t *testing.T) {
+	for _, expected := range []int64{0, 4, 100} {
+		for _, readErr := range []error{io.ErrUnexpectedEOF, errors.New("the disk is gone")} {
+			r := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(readErr))
+			if _, err := readAll(r, expected); !errors.Is(err, readErr) {
+				t.Errorf("%d expected: %v instead of %v", expected, err, readErr)
+			}
+		}
+	}
+}
+
+func TestWarnings(t *testing.T) {
+	got, err := parseText(strings.Join([]string{
+		">> QMGR BILLING ibmi",
+		">>> QMGR ORDERS ibmi",
+		">>> QSG QSG1 zos",
+		">>> MEMBER QM01 QSG1 active",
+		">>> CLOCK orders 2026-05-28T02:00:00+02:00",
+		">>> FILE ORDERS: /etc/a",
+		">> SQL ORDERS: QSYS2.JOURNAL_INFO",
+		"> > > mqsc ORDERS: DISPLAY QMSTATUS",
+		" >>> ERROR MQSC ORDERS: DISPLAY LOG",
+		">> and so on",
+		"> SQL",
+		`\>>> SQL ORDERS: QSYS2.JOURNAL_INFO`,
+		">>> MQSC QM01: DISPLAY QMSTATUS",
+		">>> MQSC orders: DISPLAY QMSTATUS",
+		">>> MQSC PAYROLL: DISPLAY QMSTATUS",
+		">>> MQSC PAYROLL: DISPLAY CONN(*) ALL",
+		"",
+	}, "\n"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	header := func(line int, word string) string {
+		return fmt.Sprintf("t.mqt:%d: not a header: a header begins with >>> at the start of the line, as in >>> %s", line, word)
+	}
+	undeclared := " is not declared by a QMGR, QSG or MEMBER line, so plans ignore its data"
+	want := []string{
+		header(1, "QMGR"), "t.mqt:5: orders" + undeclared + "; did you mean ORDERS?",
+		header(7, "SQL"), header(8, "MQSC"), header(9, "ERROR"), "t.mqt:15: PAYROLL" + undeclared,
+	}
+	if diff := cmp.Diff(want, got.Warnings()); diff != "" {
+		t.Error(diff)
+	}
+	for _, path := range []string{"testdata/orders.mqt", "../collector/testdata/orders.mqt", "../../examples/orders.mqt"} {
+		clean, err := Open(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(clean.Warnings()) > 0 {
+			t.Errorf("%s: %q", path, clean.Warnings())
+		}
+	}
+}
+
+// Errors show a realistic example, never Go's reference time.
+func TestClockErrors(t *testing.T) {
+	for text, want := range map[string]string{
+		"2026-05-28T02:00:00":       `"2026-05-28T02:00:00" is not a time: the offset from UTC is missing; write date, T, time and the offset from UTC, as in 2026-05-28T02:00:00+02:00`,
+		"2026-02-30T02:00:00Z":      "day out of range; write date",
+		"28.05.2026":                `"28.05.2026" is not a time: write date, T, time`,
+		"2026-05-28T02:00:00+02:0x": "is not a time: write date",
+	} {
+		_, err := parseText(">>> CLOCK "+text+"\n", nil)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "2006-01") {
+			t.Errorf("%s: %v, want %q", text, err, want)
+		}
+	}
+}
+
+// TestCollectorLayout parses sample collector output, which the collector's tests
+// maintain.
+func TestCollectorLayout(t *testing.T) {
+	got, err := Open("../collector/testdata/orders.mqt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	targets := got.Targets()
+	if len(targets) != 1 || targets[0].Name != "ORDERS" || targets[0].Library != "QMORDERS" || targets[0].Zone != "Europe/Berlin" {
+		t.Errorf("targets %+v", targets)
+	}
+	p := got.Player()
+	space := encodeEBCDIC("AMQA000008QMORDERS  20260527140535123")
+	for range 2 {
+		if body := mustQuery(t, p, mq.UsrSpc, "ORDERS", "QMORDERS/AMQJRNINF"); body != string(space) {
+			t.Errorf("user space %x", body)
+		}
+	}
+	messages := mustQuery(t, p, mq.SQL, "ORDERS", "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS' MESSAGE_QUEUE_NAME='QMQMMSG'")
+	if strings.Count(messages, "\n") != 2 || !strings.Contains(messages, `""2026-05-27"", 14.05.35  >>> in AMQA000008 \end"`) {
+		t.Errorf("messages\n%s", messages)
+	}
+	if receivers := mustQuery(t, p, mq.SQL, "ORDERS", "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QMORDERS'"); strings.Count(receivers, "\n") != 4 {
+		t.Errorf("receivers\n%s", receivers)
+	}
+	if _, err := p.Ask(t.Context(), mq.Question{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.REMOTE_JOURNAL_INFO"}); err == nil || !strings.Contains(err.Error(), "SQL0204") {
+		t.Errorf("a missing service: %v", err)
+	}
+	if renamed := mustAnonymise(t, got).Targets(); renamed[0].Library != "QM"+renamed[0].Name || renamed[0].Name == "ORDERS" {
+		t.Errorf("anonymised %+v", renamed)
+	}
 }

@@ -12,43 +12,41 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Player answers questions from a transcript. It is a connection to a system
-// as the transcript shows it: it reads every text before it answers, as a
-// connection to a real one does before it sends.
+// Player answers queries from a transcript. Like a connection to a real system, it
+// classifies each query first and rejects any that is not a display.
 type Player struct {
-	exact   map[place][]answer  // by their text
-	general map[place][]answer  // those that name only verb and object, by these
-	listed  map[string][]answer // LISTCAT of data sets by their names, by queue manager
+	exact   map[queryKey][]response // by query text
+	general map[queryKey][]response // blocks that name only a verb and object
+	listed  map[string][]response   // LISTCAT ENTRIES blocks, by queue manager
 
-	mu    sync.Mutex
-	asked map[place]int // how often each question was asked
+	mu     sync.Mutex
+	counts map[queryKey]int // number of times each query was sent
 }
 
-// place is where a question's answers are found. The text is folded.
-type place struct {
+// queryKey identifies a query by its normalised text.
+type queryKey struct {
 	language mq.Language
 	manager  string
 	text     string
 }
 
-type answer struct {
+type response struct {
 	block *block
 	at    time.Time
 }
 
-// Player gives a fresh player, which begins with the first answer to every
-// question.
+// Player returns a new player, which starts with the first response to each query.
 func (t *Transcript) Player() *Player {
-	p := &Player{exact: map[place][]answer{}, general: map[place][]answer{}, listed: map[string][]answer{}, asked: map[place]int{}}
+	p := &Player{exact: map[queryKey][]response{}, general: map[queryKey][]response{}, listed: map[string][]response{}, counts: map[queryKey]int{}}
 	seen := clocks{}
 	for _, e := range t.entries {
 		switch e := e.(type) {
 		case *clock:
 			seen[e.manager] = e.at
 		case *block:
-			found := answer{block: e, at: seen.of(e.manager)}
-			p.exact[e.place()] = append(p.exact[e.place()], found)
-			if at, ok := e.generalPlace(); ok && classify.OnlyVerbObject(e.language, e.text) {
+			found := response{block: e, at: seen.of(e.manager)}
+			p.exact[e.key()] = append(p.exact[e.key()], found)
+			if at, ok := e.generalKey(); ok && classify.OnlyVerbObject(e.language, e.text) {
 				p.general[at] = append(p.general[at], found)
 			}
 			if e.listsEntries() && !e.failed {
@@ -59,39 +57,37 @@ func (t *Transcript) Player() *Player {
 	return p
 }
 
-func (b *block) place() place {
-	return place{language: b.language, manager: b.manager, text: classify.Spelling(b.language, b.text)}
+func (b *block) key() queryKey {
+	return queryKey{language: b.language, manager: b.manager, text: classify.Spelling(b.language, b.text)}
 }
 
-// generalPlace is where a block stands that answers every form of the
-// question; false in languages whose questions have but one form.
-func (b *block) generalPlace() (place, bool) {
+// generalKey returns the key of a block that answers every form of the query. It returns
+// false for languages whose queries have only one form.
+func (b *block) generalKey() (queryKey, bool) {
 	form := classify.VerbObject(b.language, b.text)
-	return place{language: b.language, manager: b.manager, text: classify.Fold(form)}, form != ""
+	return queryKey{language: b.language, manager: b.manager, text: classify.Fold(form)}, form != ""
 }
 
-// Ask answers a question from the block with the same text, case and white
-// space folded; else from the one that names only its verb and object; else
-// from the one that names no question. Asked again, the same question gets
-// the next such block, and the last one from then on. A LISTCAT of entries that has
-// none of these is answered by all blocks that list entries, and a question for parts
-// of HISTORY by all of it.
+// Query responds from the block with the same text, ignoring case and white space; else
+// from one that names only the verb and object; else from one without a query. A repeated
+// query gets the next matching block, and finally keeps getting the last. Failing these,
+// a LISTCAT ENTRIES query gets all such blocks combined. A query for parts of HISTORY
+// gets all of it. Queue manager names are case-sensitive, as in MQ.
 //
-// Answer.At is the time of the last CLOCK line before the block that names
-// its queue manager, else of the last that names none, else zero.
+// Response.At is the time of the last preceding CLOCK line for the queue manager, else of
+// the last one without a name, else zero.
 //
-// A text that is not a display is an [mq.Refused]; an ERROR block is an
-// [mq.Failed] with what came back; a question without a block is an
-// [mq.NotAnswered], but an empty answer in a language of the host.
-// The queue manager's name is compared as it is written: in MQ case matters.
+// The error is [mq.Refused] for a query that is not a display, [mq.Failed] for an ERROR
+// block, and [mq.NotAnswered] if no block matches. An unmatched query for agent state
+// gets an empty response instead.
 func (p *Player) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	if err := ctx.Err(); err != nil {
-		return mq.Answer{}, fmt.Errorf("asking %s: %w", q, err)
+		return mq.Answer{}, fmt.Errorf("querying %s: %w", q, err)
 	}
-	if err := refuse(q); err != nil {
+	if err := checkDisplay(q); err != nil {
 		return mq.Answer{}, err
 	}
-	found, ok := p.next(whole(q))
+	found, ok := p.next(storedQuery(q))
 	switch {
 	case !ok && q.Language.OfHost():
 		return mq.Answer{}, nil
@@ -103,8 +99,8 @@ func (p *Player) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
 	return mq.Answer{Body: found.block.body, At: found.at}, nil
 }
 
-// refuse turns away what is not a display, and what nobody can read.
-func refuse(q mq.Question) error {
+// checkDisplay rejects a query that is not a display or cannot be parsed.
+func checkDisplay(q mq.Question) error {
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
 	case err != nil:
@@ -115,47 +111,46 @@ func refuse(q mq.Question) error {
 	return nil
 }
 
-// next finds the answer that is due. Each question counts for itself, so two
-// forms of one question that share a general block both begin with its first
-// answer.
-func (p *Player) next(q mq.Question) (answer, bool) {
-	asked := block{language: q.Language, manager: q.QueueManager, text: q.Text}
-	own := asked.place()
-	answers := p.exact[own]
-	if at, ok := asked.generalPlace(); ok && len(answers) == 0 {
-		answers = p.general[at]
+// next returns the next response to q. Each query text has its own counter, so two forms
+// that share a general block both start with its first response.
+func (p *Player) next(q mq.Question) (response, bool) {
+	query := block{language: q.Language, manager: q.QueueManager, text: q.Text}
+	key := query.key()
+	responses := p.exact[key]
+	if at, ok := query.generalKey(); ok && len(responses) == 0 {
+		responses = p.general[at]
 	}
-	if len(answers) == 0 {
-		answers = p.exact[place{language: q.Language, manager: q.QueueManager}]
+	if len(responses) == 0 {
+		responses = p.exact[queryKey{language: q.Language, manager: q.QueueManager}]
 	}
-	if listed := p.listed[q.QueueManager]; len(answers) == 0 && len(listed) > 0 && asked.listsEntries() {
-		return together(listed), true
+	if listed := p.listed[q.QueueManager]; len(responses) == 0 && len(listed) > 0 && query.listsEntries() {
+		return combine(listed), true
 	}
-	if len(answers) == 0 {
-		return answer{}, false
+	if len(responses) == 0 {
+		return response{}, false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	turn := min(p.asked[own], len(answers)-1)
-	p.asked[own]++
-	return answers[turn], true
+	index := min(p.counts[key], len(responses)-1)
+	p.counts[key]++
+	return responses[index], true
 }
 
-// byEntries is a LISTCAT that names its data sets.
-var byEntries = regexp.MustCompile(`(?i)^\s*LISTC(AT)?\s+ENT(RIES|RY)?\s*\(`)
+// listcatEntries matches a LISTCAT that names its data sets.
+var listcatEntries = regexp.MustCompile(`(?i)^\s*LISTC(AT)?\s+ENT(RIES|RY)?\s*\(`)
 
-// listsEntries tells a LISTCAT of data sets by their names. Which of them stand in one
-// command, and in what order, is chance; and a listing says of each name whether the
-// catalog has it, so that one which is in none is not taken for missing.
+// listsEntries reports whether b is a LISTCAT of named data sets. Such blocks can be
+// combined: the grouping of names into commands is arbitrary, and a listing states
+// whether each name is cataloged, so an unlisted name is not mistaken for a missing one.
 func (b *block) listsEntries() bool {
-	return b.language == mq.IDCAMS && byEntries.MatchString(b.text)
+	return b.language == mq.IDCAMS && listcatEntries.MatchString(b.text)
 }
 
-// together gives answers as one, which is as old as the first.
-func together(answers []answer) answer {
-	bodies := make([][]byte, len(answers))
-	for i, a := range answers {
+// combine concatenates responses. The result has the time of the first.
+func combine(responses []response) response {
+	bodies := make([][]byte, len(responses))
+	for i, a := range responses {
 		bodies[i] = a.block.body
 	}
-	return answer{block: &block{body: bytes.Join(bodies, []byte("\n"))}, at: answers[0].at}
+	return response{block: &block{body: bytes.Join(bodies, []byte("\n"))}, at: responses[0].at}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-const played = `>>> QMGR QM1 multiplatforms
+const playerTranscript = `>>> QMGR QM1 multiplatforms
 >>> MQSC QM1: DISPLAY QMSTATUS
 any form
 >>> MQSC QM1: DISPLAY QMSTATUS LOG
@@ -38,7 +38,7 @@ noted
 `
 
 func TestPlayer(t *testing.T) {
-	transcript, err := read(played, nil)
+	transcript, err := parseText(playerTranscript, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,64 +61,63 @@ func TestPlayer(t *testing.T) {
 	for _, test := range tests {
 		p := transcript.Player()
 		for i, want := range test.want {
-			if got := ask(t, p, test.language, "QM1", test.text); got != want {
+			if got := mustQuery(t, p, test.language, "QM1", test.text); got != want {
 				t.Errorf("%s %q time %d: %q, want %q", test.language, test.text, i+1, got, want)
 			}
 		}
 	}
 }
 
-// TestFormsCountForThemselves: two forms of a question that one general block
-// answers both begin with the first such block.
-func TestFormsCountForThemselves(t *testing.T) {
-	transcript, err := read(played, nil)
+// Two forms of a query that match the same general blocks both start with the first.
+func TestQueryFormsHaveSeparateCounters(t *testing.T) {
+	transcript, err := parseText(playerTranscript, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p := transcript.Player()
 	for _, text := range []string{"QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='A'", "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='B'"} {
-		if got := ask(t, p, mq.SQL, "QM1", text); got != "first\n" {
+		if got := mustQuery(t, p, mq.SQL, "QM1", text); got != "first\n" {
 			t.Errorf("%s: %q", text, got)
 		}
 	}
 }
 
 func TestPlayerErrors(t *testing.T) {
-	transcript, err := read(played, nil)
+	transcript, err := parseText(playerTranscript, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p := transcript.Player()
-	ask := func(language mq.Language, manager, text string) error {
+	query := func(language mq.Language, manager, text string) error {
 		_, err := p.Ask(context.Background(), mq.Question{Language: language, QueueManager: manager, Text: text})
 		return err
 	}
 	var failed *mq.Failed
-	if err := ask(mq.MQSC, "QM1", "DISPLAY LOG"); !errors.As(err, &failed) || string(failed.Body) != "AMQ8405I: syntax\n" {
+	if err := query(mq.MQSC, "QM1", "DISPLAY LOG"); !errors.As(err, &failed) || string(failed.Body) != "AMQ8405I: syntax\n" {
 		t.Errorf("ERROR block: %v", err)
 	}
 	var unanswered *mq.NotAnswered
 	for _, manager := range []string{"QM2", "qm1"} {
-		if err := ask(mq.MQSC, manager, "DISPLAY QMSTATUS"); !errors.As(err, &unanswered) {
+		if err := query(mq.MQSC, manager, "DISPLAY QMSTATUS"); !errors.As(err, &unanswered) {
 			t.Errorf("of %s: %v, want NotAnswered", manager, err)
 		}
 	}
-	if err := ask(mq.CL, "QM1", "DSPOBJD OBJ(A/B) OBJTYPE(*JRNRCV)"); !errors.As(err, &unanswered) {
+	if err := query(mq.CL, "QM1", "DSPOBJD OBJ(A/B) OBJTYPE(*JRNRCV)"); !errors.As(err, &unanswered) {
 		t.Errorf("no block: %v, want NotAnswered", err)
 	}
 	var refused *mq.Refused
-	if err := ask(mq.CL, "QM1", "DLTJRNRCV JRNRCV(QMQM1/AMQA000001)"); !errors.As(err, &refused) {
+	if err := query(mq.CL, "QM1", "DLTJRNRCV JRNRCV(QMQM1/AMQA000001)"); !errors.As(err, &refused) {
 		t.Errorf("a release: %v, want Refused", err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if _, err := p.Ask(ctx, mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.Canceled) {
-		t.Errorf("after the end: %v", err)
+		t.Errorf("cancelled context: %v", err)
 	}
 }
 
-func TestAnswerTimes(t *testing.T) {
-	transcript, err := read(played+">>> MQSC QM2: DISPLAY QMSTATUS\nx\n", nil)
+func TestResponseTimes(t *testing.T) {
+	transcript, err := parseText(playerTranscript+">>> MQSC QM2: DISPLAY QMSTATUS\nx\n", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,28 +138,27 @@ func TestAnswerTimes(t *testing.T) {
 	}
 }
 
-// Answers are shared and not to be changed (mq.Answer). Who puts something
-// behind one has a text of its own.
-func TestAnswersEndForThemselves(t *testing.T) {
-	transcript, _ := read(played, nil)
+// Response bodies share memory with the transcript, so appending to one must copy it.
+func TestAppendToResponseDoesNotModifyTranscript(t *testing.T) {
+	transcript, _ := parseText(playerTranscript, nil)
 	q := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
 	got, _ := transcript.Player().Ask(context.Background(), q)
-	var want, again bytes.Buffer
+	var want, after bytes.Buffer
 	_, _ = transcript.WriteTo(&want)
 	_ = append(got.Body, "XXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXX"...)
-	if _, _ = transcript.WriteTo(&again); again.String() != want.String() {
-		t.Errorf("an answer changed the transcript to %s", again.String())
+	if _, _ = transcript.WriteTo(&after); after.String() != want.String() {
+		t.Errorf("appending to a response changed the transcript to %s", after.String())
 	}
 }
 
 func TestPlayerIsSafeForConcurrentUse(t *testing.T) {
-	transcript, _ := read(played, nil)
+	transcript, _ := parseText(playerTranscript, nil)
 	p := transcript.Player()
-	var wait sync.WaitGroup
+	var wg sync.WaitGroup
 	var mu sync.Mutex
 	seen := map[string]int{}
 	for range 20 {
-		wait.Go(func() {
+		wg.Go(func() {
 			got, err := p.Ask(context.Background(), mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS LOG"})
 			mu.Lock()
 			defer mu.Unlock()
@@ -169,14 +167,14 @@ func TestPlayerIsSafeForConcurrentUse(t *testing.T) {
 			}
 		})
 	}
-	wait.Wait()
+	wg.Wait()
 	if seen["log 1\n"] != 1 || seen["log 2\n"] != 19 {
 		t.Errorf("answers %v", seen)
 	}
 }
 
-// script answers with the next of a list, whatever is asked.
-type script struct {
+// fakeQuerier returns its replies in order, whatever the query.
+type fakeQuerier struct {
 	replies []reply
 	next    int
 }
@@ -188,13 +186,13 @@ type reply struct {
 	err  error
 }
 
-func (s *script) Ask(context.Context, mq.Question) (mq.Answer, error) {
+func (s *fakeQuerier) Ask(context.Context, mq.Question) (mq.Answer, error) {
 	r := s.replies[s.next]
 	s.next++
 	return mq.Answer{Body: r.body, At: r.at}, r.err
 }
 
-// drawReply makes a question with an answer or an error that the format has.
+// drawReply generates a query with a response, or an error that the format can represent.
 func drawReply(t *rapid.T) reply {
 	q := mq.Question{
 		Language:     rapid.SampledFrom([]mq.Language{mq.MQSC, mq.SQL, mq.File, mq.HoldOn}).Draw(t, "language"),
@@ -224,22 +222,22 @@ func drawReply(t *rapid.T) reply {
 	return r
 }
 
-// TestRecordedPlaysTheSame: the same questions in the same order get the same
-// bodies, and what was not answered looks answered to nobody.
-func TestRecordedPlaysTheSame(t *testing.T) {
+// Replaying the same queries in order returns the same bodies, and unanswered queries
+// stay unanswered.
+func TestRecordReplayRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		replies := sameHost(rapid.SliceOfN(rapid.Custom(drawReply), 1, 12).Draw(t, "replies"))
-		r := NewRecorder(&script{replies: replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi, Zone: "Europe/Berlin"}})
+		replies := withConstantAgentState(rapid.SliceOfN(rapid.Custom(drawReply), 1, 12).Draw(t, "replies"))
+		r := NewRecorder(&fakeQuerier{replies: replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi, Zone: "Europe/Berlin"}})
 		for _, reply := range replies {
 			_, _ = r.Ask(context.Background(), reply.q)
 		}
 		recorded := r.Transcript()
 		if !strings.Contains(strings.Join(dump(recorded), "\n"), " # ") {
-			again, err := Parse("again", strings.NewReader(written(t, recorded)), nil)
+			reparsed, err := Parse("again", strings.NewReader(canonicalText(t, recorded)), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			recorded = again
+			recorded = reparsed
 		}
 		p := recorded.Player()
 		for _, want := range replies {
@@ -249,9 +247,9 @@ func TestRecordedPlaysTheSame(t *testing.T) {
 	})
 }
 
-// sameHost makes the host answer for the declared queue manager, and always
-// the same.
-func sameHost(replies []reply) []reply {
+// withConstantAgentState makes all agent-state replies identical and for the declared
+// queue manager.
+func withConstantAgentState(replies []reply) []reply {
 	var first *reply
 	for i := range replies {
 		r := &replies[i]
@@ -285,7 +283,7 @@ func checkReply(t *rapid.T, want reply, got mq.Answer, err error) {
 func TestRecorderPassesThrough(t *testing.T) {
 	lost := errors.New("connection lost")
 	q := mq.Question{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
-	s := &script{replies: []reply{{body: []byte("x\n")}, {err: lost}, {err: context.Canceled}, {err: &mq.TimedOut{Question: q, After: time.Second}}}}
+	s := &fakeQuerier{replies: []reply{{body: []byte("x\n")}, {err: lost}, {err: context.Canceled}, {err: &mq.TimedOut{Question: q, After: time.Second}}}}
 	r := NewRecorder(s, []mq.Target{{Name: "G", Platform: mq.ZOS, Group: true, Members: []string{"QM1"}}})
 	if got, err := r.Ask(context.Background(), q); err != nil || string(got.Body) != "x\n" {
 		t.Errorf("%q, %v", got.Body, err)
@@ -306,12 +304,12 @@ connection lost
 >>> ERROR MQSC QM1: DISPLAY QMSTATUS
 no answer within 1s: MQSC QM1: DISPLAY QMSTATUS
 `
-	if diff := cmp.Diff(want, written(t, r.Transcript())); diff != "" {
+	if diff := cmp.Diff(want, canonicalText(t, r.Transcript())); diff != "" {
 		t.Error(diff)
 	}
 }
 
-func TestUnwritableQuestion(t *testing.T) {
+func TestWriteToRejectsUnrepresentableQuery(t *testing.T) {
 	for _, text := range []string{"DISPLAY QUEUE(A) # B", "DISPLAY QMGR = X", "DISPLAY QMGR BASE64", "A\xff"} {
 		transcript := &Transcript{entries: []entry{&block{language: mq.MQSC, manager: "Q", text: text}}}
 		var out bytes.Buffer
@@ -321,9 +319,9 @@ func TestUnwritableQuestion(t *testing.T) {
 	}
 }
 
-// Parts of HISTORY that were asked for one after the other are one block, each row once.
-func TestPartsOfHistoryAreOneBlock(t *testing.T) {
-	parts := &script{replies: []reply{{}, {body: []byte("AT,KIND\n1,a")}, {body: []byte("AT,KIND\n1,a\n2,b\n")}}}
+// Partial HISTORY responses are merged into one block without duplicate rows.
+func TestRecorderMergesHistory(t *testing.T) {
+	parts := &fakeQuerier{replies: []reply{{}, {body: []byte("AT,KIND\n1,a")}, {body: []byte("AT,KIND\n1,a\n2,b\n")}}}
 	r := NewRecorder(parts, []mq.Target{{Name: "QSG1", Platform: mq.ZOS, Group: true}})
 	for _, text := range []string{"samples none:all", "samples a:largest", "samples a:all b:all"} {
 		if _, err := r.Ask(t.Context(), mq.Question{Language: mq.History, QueueManager: "QSG1", Text: text}); err != nil {
@@ -331,7 +329,7 @@ func TestPartsOfHistoryAreOneBlock(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"segments", "samples b:largest"} {
-		if got := ask(t, r.Transcript().Player(), mq.History, "QSG1", text); got != "AT,KIND\n1,a\n2,b\n" {
+		if got := mustQuery(t, r.Transcript().Player(), mq.History, "QSG1", text); got != "AT,KIND\n1,a\n2,b\n" {
 			t.Errorf("%s: %q", text, got)
 		}
 	}

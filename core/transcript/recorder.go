@@ -13,56 +13,56 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Recorder passes questions on to another asker and keeps every answer, and
-// every error that a transcript can hold, in the order in which they came. It
-// is safe for concurrent use.
+// Recorder forwards queries to another querier and records, in order, every response and
+// every error that a transcript can represent. It is safe for concurrent use.
 type Recorder struct {
-	asker   mq.Asker
+	querier mq.Asker
 	targets []mq.Target
 
 	mu     sync.Mutex
 	events []event
 }
 
-// event is one answered question.
+// event is one query and its outcome.
 type event struct {
 	block
 	at         time.Time
 	unanswered bool
 }
 
-// NewRecorder records what asker says about the targets.
-func NewRecorder(asker mq.Asker, targets []mq.Target) *Recorder {
-	return &Recorder{asker: asker, targets: targets}
+// NewRecorder returns a Recorder for queries about targets.
+func NewRecorder(querier mq.Asker, targets []mq.Target) *Recorder {
+	return &Recorder{querier: querier, targets: targets}
 }
 
-// Ask asks the question and returns what came, unchanged. For parts of HISTORY it asks
-// for all of their kinds.
+// Query forwards q and returns the result unchanged. A query for parts of HISTORY is
+// widened to all samples of those kinds.
 func (r *Recorder) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
-	got, err := r.asker.Ask(ctx, wholeKinds(q))
-	if e, ok := newEvent(whole(q), got, err); ok {
+	got, err := r.querier.Ask(ctx, widenHistoryQuery(q))
+	if e, ok := newEvent(storedQuery(q), got, err); ok {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if part := err == nil && whole(q) != q; !part || !r.join(e) {
+		if isPartial := err == nil && storedQuery(q) != q; !isPartial || !r.mergeHistory(e) {
 			r.events = append(r.events, e)
 		}
 	}
 	return got, err
 }
 
-// join adds a part of HISTORY to what was answered of it last; false: nothing was.
-func (r *Recorder) join(part event) bool {
+// mergeHistory merges part into the last HISTORY response. It returns false if there is
+// none.
+func (r *Recorder) mergeHistory(part event) bool {
 	for i := range slices.Backward(r.events) {
-		if e := &r.events[i]; e.language == part.language && e.manager == part.manager && e.asksHost() && !e.failed && !e.unanswered {
-			e.body = withRows(e.body, part.body)
+		if e := &r.events[i]; e.language == part.language && e.manager == part.manager && e.isAgentQuery() && !e.failed && !e.unanswered {
+			e.body = mergeRows(e.body, part.body)
 			return true
 		}
 	}
 	return false
 }
 
-// newEvent keeps an answer. Not kept is the end of the asker's own context,
-// which says nothing of the system.
+// newEvent records an outcome. It returns false if the context ended, which says nothing
+// about the system.
 func newEvent(q mq.Question, got mq.Answer, err error) (event, bool) {
 	e := event{block: block{language: q.Language, manager: q.QueueManager, text: oneLine(q.Text)}}
 	var (
@@ -85,48 +85,47 @@ func newEvent(q mq.Question, got mq.Answer, err error) (event, bool) {
 	return e, true
 }
 
-// oneLine puts a question on a header's one line; white space is folded when
-// questions are compared.
+// oneLine joins the lines of a query for a header. White space is ignored when queries
+// are compared.
 func oneLine(text string) string {
 	return strings.TrimSpace(strings.NewReplacer("\r\n", " ", "\n", " ", "\r", " ").Replace(text))
 }
 
-// Transcript gives what was recorded so far. A CLOCK line stands before each
-// answer whose time is not that of the one before.
+// Transcript returns the recording so far, with a CLOCK line wherever the response time
+// changes.
 //
-// Of errors only the ERROR block exists in the format, so a question that
-// timed out plays as failed. One that was refused or not answered leaves no
-// block and plays so again; but where another answer would step in for it, it
-// becomes an ERROR block too: nothing may look answered that was not. Where
-// the host changed its answer only the last one is kept, or the last failure:
-// [Parse] takes no two answers of it that differ.
+// The format has only one kind of error, so a timeout replays as a failure. A refused or
+// unanswered query is omitted and replays as unanswered; if another block would match it,
+// it becomes an ERROR block, so that it never appears answered. If agent state changed,
+// only the last response or the last failure is kept, because [Parse] rejects conflicting
+// ones.
 func (r *Recorder) Transcript() *Transcript {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := &Transcript{entries: declarations(r.targets)}
-	answered, listed := map[place]bool{}, map[string]bool{}
+	answered, listed := map[queryKey]bool{}, map[string]bool{}
 	for _, e := range r.events {
 		if e.unanswered {
 			continue
 		}
-		answered[e.place()] = true
+		answered[e.key()] = true
 		listed[e.manager] = listed[e.manager] || e.listsEntries()
-		if at, ok := e.generalPlace(); ok && classify.OnlyVerbObject(e.language, e.text) {
+		if at, ok := e.generalKey(); ok && classify.OnlyVerbObject(e.language, e.text) {
 			answered[at] = true
 		}
 	}
 	seen := clocks{}
 	for i, e := range r.events {
-		if e.language.OfHost() && !r.counts(i) {
+		if e.language.OfHost() && !r.keepAgentEvent(i) {
 			continue
 		}
 		if e.unanswered {
-			if others := listed[e.manager] && e.listsEntries(); !others && !standsIn(answered, e.block) {
+			if matchesListing := listed[e.manager] && e.listsEntries(); !matchesListing && !wouldMatch(answered, e.block) {
 				continue
 			}
 			e.failed, e.body = true, []byte("not answered\n")
 		}
-		if at := fixed(e.at); !e.at.IsZero() && !sameClock(at, seen[e.manager]) {
+		if at := withFixedZone(e.at); !e.at.IsZero() && !sameClock(at, seen[e.manager]) {
 			seen[e.manager] = at
 			t.entries = append(t.entries, &clock{manager: e.manager, at: at})
 		}
@@ -136,39 +135,39 @@ func (r *Recorder) Transcript() *Transcript {
 	return t
 }
 
-// counts tells whether an answer of the host is to be kept: as the last one,
-// or the last failure if there is one, says. An empty answer to a question
-// that nobody but a stranger's plugin asks plays the same without a block.
-func (r *Recorder) counts(i int) bool {
+// keepAgentEvent reports whether to keep agent-state event i: it must agree with the last
+// failure or, if there is none, the last response. An empty response to a non-standard
+// query from a third-party plugin replays the same without a block.
+func (r *Recorder) keepAgentEvent(i int) bool {
 	e := r.events[i]
-	if !e.asksHost() {
+	if !e.isAgentQuery() {
 		return e.failed || len(bytes.TrimSpace(e.body)) > 0
 	}
 	for n, other := range r.events {
-		rival := other.language == e.language && other.manager == e.manager && other.asksHost() && !other.unanswered
-		if rival && !sameAnswer(&other.block, &e.block) && (other.failed && !e.failed || n > i && other.failed == e.failed) {
+		sameQuery := other.language == e.language && other.manager == e.manager && other.isAgentQuery() && !other.unanswered
+		if sameQuery && !sameResponse(&other.block, &e.block) && (other.failed && !e.failed || n > i && other.failed == e.failed) {
 			return false
 		}
 	}
 	return true
 }
 
-// sameClock tells whether two times are the same moment written the same way.
+// sameClock reports whether two times have the same instant and offset.
 func sameClock(a, b time.Time) bool {
 	_, x := a.Zone()
 	_, y := b.Zone()
 	return a.Equal(b) && x == y
 }
 
-// standsIn tells whether a player would answer the question from some block.
-func standsIn(answered map[place]bool, b block) bool {
-	all := place{language: b.language, manager: b.manager}
-	general, ok := b.generalPlace()
-	return answered[b.place()] || answered[all] || ok && answered[general]
+// wouldMatch reports whether a player would answer b's query from some block.
+func wouldMatch(answered map[queryKey]bool, b block) bool {
+	all := queryKey{language: b.language, manager: b.manager}
+	general, ok := b.generalKey()
+	return answered[b.key()] || answered[all] || ok && answered[general]
 }
 
-// declarations writes the lines that declare the targets. What a target does
-// not say of its members is whether they run; that is for the questions.
+// declarations returns the directives that declare targets. All members are declared
+// active; the responses show which are running.
 func declarations(targets []mq.Target) []entry {
 	var entries, zones []entry
 	seen := map[string]bool{}

@@ -8,33 +8,31 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Transcript is an ordered list of directives and of questions with their
-// answers. It does not change once it was read or recorded, and may be used by
-// several goroutines.
+// Transcript is an ordered list of directives and of queries with their responses. It is
+// immutable and safe for concurrent use.
 type Transcript struct {
 	entries  []entry
 	warnings []string
 }
 
-// entry is one header with its body: a directive (one of the pointers to
-// small types) or a block.
+// entry is a *block or a directive: *clock, *target, *zone or *member.
 type entry any
 
-// block is a question and what came back.
+// block is a query and its response.
 type block struct {
 	language mq.Language
 	manager  string
-	text     string // empty: answers every question of its language
+	text     string // empty matches every query of the language
 	failed   bool   // an ERROR block
 	body     []byte
 }
 
-func (b *block) question() mq.Question {
+func (b *block) query() mq.Question {
 	return mq.Question{Language: b.language, QueueManager: b.manager, Text: b.text}
 }
 
-// clock says what time it was on a queue manager's system, or, without a
-// name, on all of them.
+// clock records the time on a queue manager's system, or on all systems if manager is
+// empty.
 type clock struct {
 	manager string
 	at      time.Time
@@ -47,24 +45,24 @@ type target struct {
 	group    bool
 }
 
-// zone says in which zone a system's local stamps are.
+// zone declares the time zone of a system's local timestamps.
 type zone struct{ name, area string }
 
-// member says that a queue manager belongs to a queue-sharing group.
+// member declares a queue manager's membership of a queue-sharing group.
 type member struct {
 	manager, group string
 	active         bool
 }
 
-// Member is a queue manager of a queue-sharing group; Active tells whether it
-// was running when the transcript was taken.
+// Member is a queue manager of a queue-sharing group. Active reports whether it was
+// running when the transcript was made.
 type Member struct {
 	QueueManager string
 	Active       bool
 }
 
-// Members lists the members of a queue-sharing group in the order of the
-// file; none for a name that is no group.
+// Members returns the members of a queue-sharing group in file order, or nil for an
+// unknown group.
 func (t *Transcript) Members(group string) []Member {
 	var members []Member
 	for _, e := range t.entries {
@@ -75,11 +73,10 @@ func (t *Transcript) Members(group string) []Member {
 	return members
 }
 
-// Targets lists what the transcript can be planned for, in the order of the
-// file, with members and time zone where the file names them. A group without
-// a zone of its own has that of its members if they agree. The library of an
-// IBM i queue manager is that of the AMQJRNINF user space the file holds, if
-// it holds one: by it the facts of a non-standard library are found again.
+// Targets returns the declared targets in file order, with their members and time zones.
+// A group without a zone inherits that of its members if they agree. An IBM i queue
+// manager's library is taken from its AMQJRNINF block, if any, so that a non-standard
+// library works on replay.
 func (t *Transcript) Targets() []mq.Target {
 	zones := t.zones()
 	var targets []mq.Target
@@ -88,24 +85,23 @@ func (t *Transcript) Targets() []mq.Target {
 		if !ok {
 			continue
 		}
-		made := mq.Target{Name: declared.name, Platform: declared.platform, Group: declared.group, Zone: zones[declared.name]}
+		result := mq.Target{Name: declared.name, Platform: declared.platform, Group: declared.group, Zone: zones[declared.name]}
 		for _, m := range t.Members(declared.name) {
-			made.Members = append(made.Members, m.QueueManager)
+			result.Members = append(result.Members, m.QueueManager)
 		}
-		if made.Group && made.Zone == "" {
-			made.Zone = common(made.Members, zones)
+		if result.Group && result.Zone == "" {
+			result.Zone = commonZone(result.Members, zones)
 		}
-		if made.Platform == mq.IBMi {
-			made.Library = t.library(made.Name)
+		if result.Platform == mq.IBMi {
+			result.Library = t.library(result.Name)
 		}
-		targets = append(targets, made)
+		targets = append(targets, result)
 	}
 	return targets
 }
 
-// Clock gives the latest time that the transcript knows for a queue manager:
-// that of its own last CLOCK line, else of the last one without a name, and
-// false when there is neither.
+// Clock returns the time of the last CLOCK line for a queue manager, else of the last one
+// without a name. It returns false if there is neither.
 func (t *Transcript) Clock(manager string) (time.Time, bool) {
 	clocks := clocks{}
 	for _, e := range t.entries {
@@ -117,7 +113,7 @@ func (t *Transcript) Clock(manager string) (time.Time, bool) {
 	return at, !at.IsZero()
 }
 
-// clocks holds the last CLOCK seen by name; the empty name is everybody's.
+// clocks holds the last CLOCK time by queue manager. The empty name applies to all.
 type clocks map[string]time.Time
 
 func (c clocks) of(manager string) time.Time {
@@ -137,8 +133,8 @@ func (t *Transcript) zones() map[string]string {
 	return zones
 }
 
-// common gives the zone in which all members are, or nothing.
-func common(members []string, zones map[string]string) string {
+// commonZone returns the zone shared by all members, or "".
+func commonZone(members []string, zones map[string]string) string {
 	var found []string
 	for _, m := range members {
 		if !slices.Contains(found, zones[m]) {
@@ -151,8 +147,8 @@ func common(members []string, zones map[string]string) string {
 	return found[0]
 }
 
-// library gives the library of the queue manager's AMQJRNINF, or nothing when
-// the transcript holds none or more than one.
+// library returns the library of the queue manager's AMQJRNINF, or "" if the transcript
+// has none or several.
 func (t *Transcript) library(manager string) string {
 	found := ""
 	for _, e := range t.entries {

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// vocabulary are words in capitals that may stay in free text and as values:
-// they say what an answer means and cannot point to anybody. States and kinds
-// are those that MQSC and the services of Db2 for i print.
+// vocabulary lists the upper-case words that are kept in free text and values, because
+// they carry meaning and identify no site or person. It includes the states and types
+// printed by MQSC and the Db2 for i services.
 var vocabulary = wordSet(`
 	A AN AND AS AT BY FOR FROM HAS IN IS IT NOT OF ON OR SINCE THE TO UNTIL WAS WITH NO YES NONE ALL S ES IES
 	JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC MON TUE WED THU FRI SAT SUN AM PM UTC GMT
@@ -36,23 +36,22 @@ var vocabulary = wordSet(`
 	SMDS-USED SMDS-TOTAL SMDS-ALLOCATED SMDS-EXTENTS STRUCTURE-USED BACKUP-SIZE
 	INFO WARNING SEVERE MQ_LOG BACKUP OFFLINE UNKNOWN COMPLETE INCOMPLETE VALID INVALID`)
 
-// enumerated are the attributes whose values are states and kinds of the
-// product: there a word of the vocabulary is that word, whatever is called
-// like it.
+// enumerated lists the attributes whose values are MQ keywords. A vocabulary word is kept
+// there even if an object has the same name.
 var enumerated = wordSet(`STATUS STATE TYPE LOGTYPE UOWSTATE UOWTYPE APPLTYPE CMDSERV CHINIT STANDBY HA LDAPCONN PLATFORM PERMIT MODE
 	RETAINED IMGSCHED QTYPE CHLTYPE TRPTYPE DEFTYPE USAGE GET PUT MONQ URTYPE ASTATE CONNOPTS OBJTYPE QSGDISP`)
 
 // versionAttributes hold numbers that look like addresses.
 var versionAttributes = wordSet(`VRMF VERSION INSTVER CMDLEVEL IBM_VERSION RELEASE LEVEL`)
 
-// pieceAttributes hold names of log pieces.
-var pieceAttributes = wordSet(`CURRLOG RECLOG MEDIALOG ARCHLOG UOWLOG`)
+// segmentAttributes hold segment names.
+var segmentAttributes = wordSet(`CURRLOG RECLOG MEDIALOG ARCHLOG UOWLOG`)
 
-// textAttributes hold what people wrote.
+// textAttributes hold text written by people.
 var textAttributes = wordSet(`DESCR DESC TEXT COMMENT APPLDESC INSTDESC`)
 
-// attributeNames are words before a value that stay whatever they look like:
-// without them nobody can read the answer.
+// attributeNames lists the attribute names that are always kept, so that responses can
+// still be parsed.
 var attributeNames = wordSet(`QMNAME STATUS STATE TYPE LOGTYPE CURRLOG RECLOG MEDIALOG ARCHLOG ARCHSZ RECSZ MEDIASZ REUSESZ LOGINUSE LOGUTIL
 	LOGPATH LOGSTRDA LOGSTRTI STARTDA STARTTI CMDSERV CHINIT CONNS STANDBY HA LDAPCONN INSTNAME INSTPATH INSTDESC DESCR DESC TEXT COMMENT
 	CONN CONNAME CONNOPTS EXTCONN APPLTAG APPLDESC APPLTYPE USERID CHANNEL QUEUE QLOCAL CURDEPTH IPPROCS OPPROCS LGETDATE LGETTIME LPUTDATE LPUTTIME
@@ -62,11 +61,11 @@ var attributeNames = wordSet(`QMNAME STATUS STATE TYPE LOGTYPE CURRLOG RECLOG ME
 	LOGPRIMARYFILES LOGSECONDARYFILES LOGFILEPAGES LOGBUFFERPAGES LOGWRITEINTEGRITY LOGMANAGEMENT LOGRECEIVERSIZE LOGASP LOGLIBRARY
 	WHERE DISPLAY DIS ALL QMSTATUS QSTATUS CHSTATUS CFSTATUS LOGS`)
 
-// namedField tells whether a JSON field or an ini key holds one name.
+// namedField matches JSON fields and ini keys that hold a single name.
 var namedField = regexp.MustCompile(`(?i)(host|user|name|server|qmgr|queuemanager|owner|principal|address|library|directory|qmgrid|insert[0-9]?|installation)`)
 
-// columnNames are the plain columns whose own names stay: those of the
-// services of Db2 for i and of the tables of the host.
+// columnNames lists the plain columns of the Db2 for i services and agent tables, whose
+// headings are kept.
 var columnNames = wordSet(`STATUS SIZE THRESHOLD ATTACH_TIMESTAMP DETACH_TIMESTAMP SAVE_TIMESTAMP FIRST_SEQUENCE_NUMBER LAST_SEQUENCE_NUMBER
 	NUMBER_OF_JOURNAL_ENTRIES RECEIVER_MAXIMUM_SIZE PENDING_TRANSACTIONS REMOTE_JOURNAL_TYPE REMOTE_JOURNAL_STATE ESTIMATED_TIME_BEHIND
 	NUMBER_ENTRIES_BEHIND ENTRIES_BEHIND JOURNAL_TYPE JOURNAL_STATE MANAGE_RECEIVER_OPTION MANAGE_RECEIVER_DELAY DELETE_RECEIVER_OPTION
@@ -74,14 +73,12 @@ var columnNames = wordSet(`STATUS SIZE THRESHOLD ATTACH_TIMESTAMP DETACH_TIMESTA
 	MESSAGE_TIMESTAMP ASP_NUMBER ASP_STATE ASP_TYPE TOTAL_CAPACITY TOTAL_CAPACITY_AVAILABLE JOURNAL_RECEIVER_ASP_NUMBER
 	OPENED CLOSED FIRST LAST BYTES VERIFIED SINCE UNTIL AT KIND POSITION`)
 
-// productFolders are the parts of paths, and the files, that every
-// installation has.
-var productFolders = wordSet(`VAR MQM LOG LOGS ACTIVE QMGRS ERRORS OPT QIBM USERDATA PRODDATA ETC HOME TMP USR DATA TRACE EXITS WEB USERS
+// standardPathParts lists the directory and file names common to all installations.
+var standardPathParts = wordSet(`VAR MQM LOG LOGS ACTIVE QMGRS ERRORS OPT QIBM USERDATA PRODDATA ETC HOME TMP USR DATA TRACE EXITS WEB USERS
 	QM.INI MQS.INI MQAT.INI QSYS.LIB AMQHLCTL.LFH NATIVEHA.INI AMQALCHK.FIL AMQERR01.LOG AMQERR02.LOG AMQERR03.LOG AMQERR01.JSON AMQERR02.JSON AMQERR03.JSON
 	C: D: E: PROGRAMDATA PROGRAM FILES IBM MQ . ..`)
 
-// productProgram are the programs and jobs of a queue manager (AMQALMPX
-// writes checkpoints).
+// productProgram matches a queue manager's own programs and jobs, such as AMQALMPX.
 var productProgram = regexp.MustCompile(`^(AMQ|RUNMQ)[A-Z0-9]+$`)
 
 func wordSet(words string) map[string]bool {

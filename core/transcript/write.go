@@ -13,15 +13,13 @@ import (
 // title is the comment that begins every written transcript.
 const title = "# mqhk transcript\n"
 
-// WriteTo writes the transcript in its canonical form, which [Parse] reads
-// back to an equal one: one header a line, every body in the file itself, as
-// text where that loses nothing and as BASE64 where it would. A question that
-// no header can hold, such as one with " # " in it, is an error that names
-// it, and so is an answer of the host that Parse would refuse because nobody
-// would ask for it; nothing is written then.
+// WriteTo writes the transcript in canonical form, which [Parse] reads back unchanged.
+// All bodies are inline, as text if that is lossless and otherwise as BASE64. It writes
+// nothing and returns an error if a query cannot be represented in a header (for example,
+// it contains " # ") or if Parse would reject an agent-state block.
 func (t *Transcript) WriteTo(w io.Writer) (int64, error) {
-	if _, wrong := hostMistake(t.entries, declaredNames(t.entries)); wrong != "" {
-		return 0, fmt.Errorf("writing transcript: %s", visible(wrong))
+	if _, problem := checkAgentBlocks(t.entries, declaredNames(t.entries)); problem != "" {
+		return 0, fmt.Errorf("writing transcript: %s", escapeControls(problem))
 	}
 	var out bytes.Buffer
 	out.WriteString(title)
@@ -36,21 +34,21 @@ func (t *Transcript) WriteTo(w io.Writer) (int64, error) {
 func writeEntry(out *bytes.Buffer, e entry) error {
 	line, body := headerLine(e), []byte(nil)
 	if b, ok := e.(*block); ok {
-		body = escape(b.body)
-		if !textual(b.body) {
+		body = escapeBody(b.body)
+		if !isPlainText(b.body) {
 			line += " BASE64"
-			body = encode(b.body)
+			body = encodeBase64(b.body)
 		}
 	}
-	if err := readsBack(line, e); err != nil {
+	if err := checkRoundTrip(line, e); err != nil {
 		return err
 	}
-	out.WriteString(mark + " " + line + "\n")
+	out.WriteString(headerPrefix + " " + line + "\n")
 	out.Write(body)
 	return nil
 }
 
-// headerLine writes an entry's header without the mark.
+// headerLine formats an entry's header without the prefix.
 func headerLine(e entry) string {
 	switch e := e.(type) {
 	case *clock:
@@ -75,7 +73,7 @@ func headerLine(e entry) string {
 			line = "ERROR " + line
 		}
 		switch {
-		case strings.HasPrefix(e.text, "#"): // with a blank before it, it would begin a comment
+		case strings.HasPrefix(e.text, "#"): // a blank before it would start a comment
 			line += ":" + e.text
 		case e.text != "":
 			line += ": " + e.text
@@ -85,23 +83,23 @@ func headerLine(e entry) string {
 	return ""
 }
 
-// readsBack makes sure that a header says what it was made from.
-func readsBack(line string, e entry) error {
+// checkRoundTrip checks that line parses back to e.
+func checkRoundTrip(line string, e entry) error {
 	h, err := parseHeader(" " + line)
 	if err == nil && utf8.ValidString(line) && !strings.ContainsAny(line, "\r\n") && h.attach == "" && sameHeader(h.entry, e) {
 		return nil
 	}
 	if b, ok := e.(*block); ok {
-		return fmt.Errorf("question %q cannot be written in a header", b.question().String())
+		return fmt.Errorf("query %q cannot be written in a header", b.query().String())
 	}
-	return fmt.Errorf("%q is no header", line)
+	return fmt.Errorf("invalid header %q", line)
 }
 
 func sameHeader(a, b entry) bool {
-	x, ok := a.(*block)
-	y, both := b.(*block)
-	if ok && both {
-		return x.question() == y.question() && x.failed == y.failed
+	x, aIsBlock := a.(*block)
+	y, bIsBlock := b.(*block)
+	if aIsBlock && bIsBlock {
+		return x.query() == y.query() && x.failed == y.failed
 	}
 	return reflect.DeepEqual(a, b)
 }

@@ -15,19 +15,18 @@ import (
 
 const groupExample = "../../examples/qsg1.mqt"
 
-// groupIn reads the facts of the one group of a transcript.
-func groupIn(t *testing.T, script *transcript.Transcript) zos.Group {
+// readGroup observes the only group of a transcript.
+func readGroup(t *testing.T, source *transcript.Transcript) zos.Group {
 	t.Helper()
-	g, err := zos.Read(t.Context(), script.Player(), script.Targets()[0], zos.Everything)
+	g, err := zos.Read(t.Context(), source.Player(), source.Targets()[0], zos.Everything)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return g
 }
 
-// figures are the facts of a group without a name, in an order that does not
-// depend on names.
-func figures(g zos.Group) []string {
+// namelessValues returns a group's observed values without names, sorted.
+func namelessValues(g zos.Group) []string {
 	var all []string
 	add := func(parts ...string) { all = append(all, strings.Join(parts, " ")) }
 	for _, s := range g.Structures {
@@ -55,32 +54,31 @@ func figures(g zos.Group) []string {
 	return all
 }
 
-// A group's transcript keeps its facts and loses its names: of queue managers,
-// structures, data sets, volumes, systems and connectors. What names have in
-// common stays: data sets are found by the generic name of their structure, and
-// structures in the coupling facility by the group's.
+// Anonymising removes the names of queue managers, structures, data sets, volumes,
+// systems and connectors, but keeps all values and the relations between names: data sets
+// still match their structure's generic name, and structures the group's name.
 func TestAnonymiseGroup(t *testing.T) {
-	script, err := transcript.Open(groupExample)
+	source, err := transcript.Open(groupExample)
 	if err != nil {
 		t.Fatal(err)
 	}
-	hidden, err := transcript.Anonymise(script, []byte("a key"))
+	anonymised, err := transcript.Anonymise(source, []byte("a key"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var text bytes.Buffer
-	if _, err := hidden.WriteTo(&text); err != nil {
+	if _, err := anonymised.WriteTo(&text); err != nil {
 		t.Fatal(err)
 	}
 	names := regexp.MustCompile(`APPSTR|QMA[12]|QMBK|\bMQP\b|MQA00|MQV00|\bCF01\b|DB2P|UCAT|SCMQ|MCMQ|DCSMDS|MVS[AB]\b|QSG1|\bSYSA\b|QSYSAPPL\.`)
 	if found := names.FindAllString(text.String(), 3); found != nil {
-		t.Errorf("names are left: %v", found)
+		t.Errorf("names leaked: %v", found)
 	}
-	before, after := groupIn(t, script), groupIn(t, hidden)
+	before, after := readGroup(t, source), readGroup(t, anonymised)
 	for _, f := range after.Open {
 		t.Errorf("%s: %s", f.Code, f.Text)
 	}
-	if diff := cmp.Diff(figures(before), figures(after)); diff != "" {
+	if diff := cmp.Diff(namelessValues(before), namelessValues(after)); diff != "" {
 		t.Error(diff)
 	}
 	for i, m := range after.Members {
@@ -93,14 +91,14 @@ func TestAnonymiseGroup(t *testing.T) {
 	}
 }
 
-// What a group was asked is recorded as it was asked, and plays again.
+// A recording of a group replays to the same observations.
 func TestRecordGroup(t *testing.T) {
-	script, err := transcript.Open(groupExample)
+	source, err := transcript.Open(groupExample)
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := script.Targets()[0]
-	recorder := transcript.NewRecorder(script.Player(), script.Targets())
+	target := source.Targets()[0]
+	recorder := transcript.NewRecorder(source.Player(), source.Targets())
 	before, err := zos.Read(t.Context(), recorder, target, zos.Everything)
 	if err != nil {
 		t.Fatal(err)
@@ -109,15 +107,15 @@ func TestRecordGroup(t *testing.T) {
 	if _, err := recorder.Transcript().WriteTo(&text); err != nil {
 		t.Fatal(err)
 	}
-	again, err := transcript.Parse("again.mqt", &text, nil)
+	reparsed, err := transcript.Parse("again.mqt", &text, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	after := groupIn(t, again)
-	if diff := cmp.Diff(figures(before), figures(after)); diff != "" || len(after.Open) > 0 {
+	after := readGroup(t, reparsed)
+	if diff := cmp.Diff(namelessValues(before), namelessValues(after)); diff != "" || len(after.Open) > 0 {
 		t.Errorf("%v %s", after.Open, diff)
 	}
-	if diff := cmp.Diff([]string{"QMA1", "QMA2", "QMBK"}, again.Targets()[0].Members); diff != "" {
+	if diff := cmp.Diff([]string{"QMA1", "QMA2", "QMBK"}, reparsed.Targets()[0].Members); diff != "" {
 		t.Error(diff)
 	}
 }

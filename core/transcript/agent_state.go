@@ -1,0 +1,144 @@
+package transcript
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+)
+
+// agentQueries holds the only valid query of each language that the agent answers from
+// its own state.
+var agentQueries = map[mq.Language]string{
+	mq.Store:   observe.ManifestsQuestion,
+	mq.HoldOn:  observe.HoldsQuestion,
+	mq.Note:    observe.NotesQuestion,
+	mq.History: observe.SegmentsQuestion,
+}
+
+// isAgentQuery reports whether a block in an agent language has that language's query, or
+// none.
+func (b *block) isAgentQuery() bool {
+	return b.text == "" || classify.Fold(b.text) == classify.Fold(agentQueries[b.language])
+}
+
+// storedQuery returns the query under which the response to q is stored. A transcript has
+// one HISTORY block per target, whichever parts were requested.
+func storedQuery(q mq.Question) mq.Question {
+	if len(q.Selections()) > 0 {
+		q.Text = observe.SegmentsQuestion
+	}
+	return q
+}
+
+// widenHistoryQuery widens a query for parts of HISTORY to all samples of those kinds. A
+// replayed plan may select other series than the recorded one, because of another policy
+// or because pseudonyms sort differently.
+func widenHistoryQuery(q mq.Question) mq.Question {
+	var kinds []mq.Selection
+	for _, part := range q.Selections() {
+		if all := (mq.Selection{Kind: part.Kind, Pick: mq.PickAll}); !slices.Contains(kinds, all) {
+			kinds = append(kinds, all)
+		}
+	}
+	if len(kinds) > 0 {
+		q.Text = mq.SamplesQuestion(kinds...)
+	}
+	return q
+}
+
+// mergeRows appends the lines of more that table lacks.
+func mergeRows(table, more []byte) []byte {
+	known := map[string]bool{}
+	for line := range strings.SplitSeq(string(table), "\n") {
+		known[line] = true
+	}
+	table = slices.Clip(table)
+	for line := range strings.SplitSeq(string(more), "\n") {
+		if known[line] || line == "" {
+			continue
+		}
+		if len(table) > 0 && table[len(table)-1] != '\n' {
+			table = append(table, '\n')
+		}
+		known[line], table = true, append(table, line+"\n"...)
+	}
+	return table
+}
+
+// HasAgentState reports whether the transcript includes agent state such as holds and
+// notes. A transcript from a collector script does not.
+func (t *Transcript) SaysHost /*rename:SaysHost:HasAgentState*/ () bool {
+	return slices.ContainsFunc(t.entries, func(e entry) bool {
+		b, ok := e.(*block)
+		return ok && b.language.OfHost()
+	})
+}
+
+// checkAgentBlocks returns the index of the first agent-state block that would be
+// ignored, wholly or in part, and the reason; problem is empty if there is none. Declared
+// lists the names from QMGR, QSG and MEMBER lines.
+//
+// In other languages an ignored block leaves a query unanswered and the plan fails
+// closed. Here a missing block means no holds, copies or notes, so a typo in a hold would
+// make the held segments eligible for deletion.
+func checkAgentBlocks(entries []entry, declared []string) (at int, problem string) {
+	type kind struct {
+		language mq.Language
+		manager  string
+	}
+	first := map[kind]*block{}
+	for i, e := range entries {
+		b, ok := e.(*block)
+		if !ok || !b.language.OfHost() {
+			continue
+		}
+		key := kind{b.language, b.manager}
+		switch {
+		case !b.isAgentQuery():
+			return i, fmt.Sprintf("unknown query %s %s: %s would be ignored; the query must be %q",
+				b.language, b.manager, b.text, agentQueries[b.language])
+		case !slices.Contains(declared, b.manager):
+			return i, fmt.Sprintf("%s of %s, which no QMGR, QSG or MEMBER line declares, would be ignored%s",
+				b.language, b.manager, suggestName(b.manager, declared))
+		case first[key] != nil && !sameResponse(first[key], b):
+			return i, fmt.Sprintf("%s %s appears twice with different contents, and only one would be read; put all rows in one block", b.language, b.manager)
+		}
+		first[key] = b
+	}
+	return 0, ""
+}
+
+// suggestName suggests the declared name that differs only in case.
+func suggestName(name string, declared []string) string {
+	near := slices.IndexFunc(declared, func(other string) bool { return strings.EqualFold(name, other) })
+	if near < 0 {
+		return ""
+	}
+	return fmt.Sprintf("; did you mean %s?", declared[near])
+}
+
+// sameResponse compares two blocks, ignoring the blank lines that people leave between
+// blocks.
+func sameResponse(a, b *block) bool {
+	return a.failed == b.failed && bytes.Equal(bytes.TrimSpace(a.body), bytes.TrimSpace(b.body))
+}
+
+// declaredNames lists the names of QMGR, QSG and MEMBER lines.
+func declaredNames(entries []entry) []string {
+	var names []string
+	for _, e := range entries {
+		switch e := e.(type) {
+		case *target:
+			names = append(names, e.name)
+		case *member:
+			names = append(names, e.manager)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -1,0 +1,161 @@
+package transcript
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+// An ignored hold would mean that nothing is held, so it must be an error.
+func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
+	const declared = ">>> QMGR ORDERS ibmi\n>>> QSG QSG1 zos\n>>> MEMBER QM01 QSG1 active\n"
+	tests := map[string]struct {
+		text string
+		line int    // 0: no error
+		want string // part of the message
+	}{
+		"named":                     {">>> HOLD ORDERS: holds\na\n", 0, ""},
+		"folded":                    {">>> HOLD ORDERS:   Holds \na\n", 0, ""},
+		"query omitted":             {">>> HOLD ORDERS\n>>> NOTE ORDERS\n>>> STORE ORDERS\n>>> HISTORY ORDERS\n", 0, ""},
+		"all four":                  {">>> STORE ORDERS: manifests\n>>> NOTE ORDERS: notes\n>>> HISTORY ORDERS: segments\n", 0, ""},
+		"of a member":               {">>> HOLD QM01: holds\na\n", 0, ""},
+		"of a group":                {">>> HOLD QSG1: holds\na\n", 0, ""},
+		"comment":                   {">>> HOLD ORDERS: holds # all\na\n", 0, ""},
+		"same twice":                {">>> HOLD ORDERS: holds\na\n\n>>> HOLD ORDERS\na\n", 0, ""},
+		"two queue managers":        {">>> HOLD ORDERS: holds\na\n>>> HOLD QM01: holds\nb\n", 0, ""},
+		"another language":          {">>> MQSC orders: DISPLAY QMSTATUS\na\n", 0, ""},
+		"typo":                      {">>> HOLD ORDERS: hold\na\n", 4, `unknown query HOLD ORDERS: hold would be ignored; the query must be "holds"`},
+		"comment without space":     {">>> HOLD ORDERS: holds #all\na\n", 4, `unknown query HOLD ORDERS: holds #all`},
+		"query of another language": {">>> STORE ORDERS: notes\na\n", 4, `the query must be "manifests"`},
+		"notes":                     {">>> NOTE ORDERS: note\na\n", 4, `the query must be "notes"`},
+		"history":                   {">>> HISTORY ORDERS: receivers\na\n", 4, `the query must be "segments"`},
+		"failed and misspelt":       {">>> ERROR HOLD ORDERS: hold\na\n", 4, `the query must be "holds"`},
+		"other case":                {">>> HOLD orders: holds\na\n", 4, "HOLD of orders, which no QMGR, QSG or MEMBER line declares, would be ignored; did you mean ORDERS?"},
+		"undeclared":                {">>> STORE PAYROLL\na\n", 4, "STORE of PAYROLL, which no QMGR"},
+		"twice, not the same":       {">>> HOLD ORDERS: holds\na\n>>> HOLD ORDERS: holds\nb\n", 6, "HOLD ORDERS appears twice"},
+		"once empty":                {">>> HOLD ORDERS\n>>> HOLD ORDERS: holds\nb\n", 5, "HOLD ORDERS appears twice"},
+		"once failed":               {">>> HOLD ORDERS: holds\na\n>>> ERROR HOLD ORDERS: holds\na\n", 6, "HOLD ORDERS appears twice"},
+		"third, not the same":       {">>> NOTE ORDERS\na\n>>> NOTE ORDERS\na\n>>> NOTE ORDERS: notes\nb\n", 8, "NOTE ORDERS appears twice"},
+		"BASE64, not the same":      {">>> HOLD ORDERS BASE64\nYQo=\n>>> HOLD ORDERS BASE64\nYgo=\n", 6, "HOLD ORDERS appears twice"},
+		"BASE64, the same":          {">>> HOLD ORDERS\na\n>>> HOLD ORDERS BASE64\nYQo=\n", 0, ""},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			_, err := parseText(declared+test.text, nil)
+			var syntax *SyntaxError
+			switch {
+			case test.line == 0 && err != nil:
+				t.Errorf("error %v", err)
+			case test.line > 0 && (!errors.As(err, &syntax) || syntax.Line != test.line || !strings.Contains(err.Error(), test.want)):
+				t.Errorf("error %v, want line %d and %q", err, test.line, test.want)
+			}
+		})
+	}
+}
+
+func TestWriteToRejectsIgnoredAgentBlocks(t *testing.T) {
+	transcript := &Transcript{entries: []entry{&block{language: mq.HoldOn, manager: "ORDERS", text: "holds"}}}
+	var out strings.Builder
+	if n, err := transcript.WriteTo(&out); err == nil || n != 0 || !strings.Contains(err.Error(), "HOLD of ORDERS") {
+		t.Errorf("%v, wrote %q", err, out.String())
+	}
+}
+
+// Conflicting agent responses could not be parsed, so only one is kept: a failure wins
+// over a response, and a later one over an earlier one.
+func TestRecorderKeepsOneAgentResponse(t *testing.T) {
+	q := mq.Question{Language: mq.HoldOn, QueueManager: "QM1", Text: "holds"}
+	other := mq.Question{Language: mq.HoldOn, QueueManager: "QM1", Text: "others"}
+	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+	respond := func(text string) reply { return reply{q: q, body: []byte(text), at: at} }
+	failed := reply{q: q, err: &mq.Failed{Question: q, Body: []byte("gone\n")}}
+	for name, test := range map[string]struct {
+		replies []reply
+		want    []string
+	}{
+		"changed":                 {[]reply{respond("a\n"), respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
+		"never changed":           {[]reply{respond("a\n"), respond("a\n")}, []string{`HOLD QM1: holds "a\n"`, `HOLD QM1: holds "a\n"`}},
+		"failed":                  {[]reply{respond("a\n"), failed, respond("b\n")}, []string{`ERROR HOLD QM1: holds "gone\n"`}},
+		"empty third-party query": {[]reply{{q: other}, respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := NewRecorder(&fakeQuerier{replies: test.replies}, []mq.Target{{Name: "QM1", Platform: mq.IBMi}})
+			for _, reply := range test.replies {
+				_, _ = r.Ask(t.Context(), reply.q)
+			}
+			reparsed, err := parseText(canonicalText(t, r.Transcript()), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := slices.DeleteFunc(dump(reparsed), func(line string) bool { return !strings.Contains(line, "HOLD") })
+			if !slices.Equal(got, test.want) {
+				t.Errorf("%q, want %q", got, test.want)
+			}
+		})
+	}
+}
+
+func TestErrorsEscapeControlCharacters(t *testing.T) {
+	const escape = "\x1b[31m"
+	for name, text := range map[string]string{
+		"name":          ">>> QMGR A" + escape + " ibmi\n",
+		"zone":          ">>> QMGR A ibmi\n>>> ZONE A Eu" + escape + "rope\n",
+		"language":      ">>> S" + escape + "QL A: x\n",
+		"file":          ">>> SQL A: x = fi" + escape + "le\n",
+		"words":         ">>> CLOCK 2026" + escape + "\n",
+		"direction":     ">>> QMGR A\u202e ibmi\n",
+		"C1 control":    ">>> QMGR A\u009b31m ibmi\n",
+		"hold of":       ">>> QMGR A ibmi\n>>> HOLD A: ho" + escape + "lds\n",
+		"question":      ">>> SQL A: " + escape + "\n",
+		"platform":      ">>> QMGR A ib" + escape + "mi\n",
+		"carriage":      ">>> QMGR A\rB ibmi\n",
+		"line break":    ">>> QMGR A\u2028B ibmi vms\n",
+		"form feed":     ">>> QMGR A\fB ibmi vms\n",
+		"member":        ">>> MEMBER A" + escape + " B active\n",
+		"name of a log": ">>> FILE A: /x = \x07\n",
+	} {
+		_, err := parseText(text, nil)
+		if err == nil || strings.ContainsFunc(err.Error(), func(r rune) bool { return r != ' ' && isControl(r) || r == '\u2028' }) {
+			t.Errorf("%s: %q", name, err)
+		}
+	}
+	_, err := Parse("na"+escape+"me", strings.NewReader(">>> X\n"), nil)
+	if want := `na\x1b[31mme:1: header: "X" is neither a language nor a directive`; err == nil || err.Error() != want {
+		t.Errorf("%q, want %q", err, want)
+	}
+	got, err := Parse("na"+escape+"me", strings.NewReader(">> QMGR A ibmi\n"), nil)
+	if err != nil || len(got.Warnings()) != 1 || strings.Contains(got.Warnings()[0], escape) {
+		t.Errorf("%q, %v", got.Warnings(), err)
+	}
+}
+
+func TestEscapeControls(t *testing.T) {
+	for text, want := range map[string]string{
+		"plain \u00fc \"'\\": "plain \u00fc \"'\\", "\x1b[0m\n": `\x1b[0m\n`, "a\xffb": `a\xffb`, "\ufffd": "\ufffd", "\u202e": `\u202e`,
+	} {
+		if got := escapeControls(text); got != want {
+			t.Errorf("%q became %q, want %q", text, got, want)
+		}
+	}
+}
+
+// A collector's transcript has no agent state.
+func TestHasAgentState(t *testing.T) {
+	for text, want := range map[string]bool{
+		">>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MQSC QSG1: DISPLAY GROUP\na\n": false,
+		">>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> NOTE QMA1: notes\nID\n":        true,
+		">>> QSG QSG1 zos\n>>> HOLD QSG1\n":                                                true,
+	} {
+		parsed, err := Parse("t", strings.NewReader(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := parsed.SaysHost(); got != want {
+			t.Errorf("%q: %v", text, got)
+		}
+	}
+}

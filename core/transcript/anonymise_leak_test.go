@@ -1,0 +1,328 @@
+package transcript
+
+import (
+	"encoding/csv"
+	"encoding/hex"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"unicode"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// embeddings are formats that place a secret, %s, in free text.
+var embeddings = []string{
+	"%s", "(%s)", "[%s]", "'%s'", "`%s`", "<%s>", "{%s}", "%s,", "%s.", "%s:", "%s!", "*%s*", "#%s", "%s's", "-%s-", "\u201e%s\u201c",
+	"%s-prod", "prod-%s", "%s_prod", "prod_%s", "mq1.%s.de", "%s.de", "operator@%s.de", "%s@example.org", "tcp://db.%s.de:1414",
+	"https://%s:8443/a?user=%s&x=1", "jdbc:db2://h/%s", "ldap://[2001:db8::77]/%s", "/home/%s/x", `C:\Users\%s`, `\\%s\share`, "%s/AMQAJRN",
+	"/QSYS.LIB/%s.LIB", "AMQA000037%s", "AMQA000037%s  20260520090014327", "S0000001.LOG/%s", "%s:1414", "KEY=%s", "X(%s)", "%s(RUNNING)",
+	"%s\t%s", "%s%%", "$%s", "~%s", "SYSTEM.%s.X", "*%s", "AMQ9999:%s", "1%s", "%s|%s", "%s;%s", "from %s until 2026-05-28 02.00.00",
+}
+
+// inWordEmbeddings place a secret inside a longer word, where only long names are found.
+var inWordEmbeddings = []string{"x%s", "%s2", "x%sy", "X%sX9", "AMQ%s", "%sAPP", "db7%s.acme", "%s%s", "\u00fc%s\u00fc"}
+
+// secrets holds the generated names of one site.
+type secrets struct{ manager, library, user, host, application, queue, short string }
+
+func (s secrets) list() []string {
+	return []string{s.manager, s.library, s.user, s.host, s.application, s.queue, s.short}
+}
+
+func drawSecrets(t *rapid.T) secrets {
+	word := func(name string) string { return rapid.StringMatching(`[A-Z][A-Z0-9]{5,7}`).Draw(t, name) }
+	s := secrets{
+		manager: word("manager"), library: word("library"), user: word("user"), application: word("application"),
+		host: word("host") + ".x1." + word("domain"), queue: word("queue") + "." + word("kind"),
+		short: rapid.StringMatching(`[B-WZ][0-9][A-Z][B-WZ]`).Draw(t, "short"),
+	}
+	for _, name := range s.list() {
+		if strings.Trim(name, "X.") == "" || vocabulary[name] || harmless.MatchString(name) || newLexicon(nil).isKept(name) || segmentNameLength([]rune("AMQ"+name)) > 0 {
+			t.Skip("name is an MQ keyword or message ID, or forms a receiver name after AMQ")
+		}
+	}
+	return s
+}
+
+// anyCase randomises the letter case of secret.
+func anyCase(t *rapid.T, secret string) string {
+	capitals := rapid.Uint64().Draw(t, "case")
+	return strings.Map(func(r rune) rune {
+		capitals = capitals>>1 | capitals<<63
+		if capitals&1 == 0 {
+			return unicode.ToLower(r)
+		}
+		return r
+	}, secret)
+}
+
+// drawText generates free text that contains secrets.
+func drawText(t *rapid.T, s secrets) string {
+	var out []string
+	for range rapid.IntRange(1, 4).Draw(t, "words") {
+		secret := rapid.SampledFrom(s.list()).Draw(t, "secret")
+		forms := embeddings
+		if len(secret) >= minEmbeddedLength {
+			forms = append(append([]string{}, forms...), inWordEmbeddings...)
+		}
+		form := rapid.SampledFrom(forms).Draw(t, "form")
+		filled := strings.ReplaceAll(form, "%s", "\x00")
+		for strings.Contains(filled, "\x00") {
+			filled = strings.Replace(filled, "\x00", anyCase(t, secret), 1)
+		}
+		out = append(out, filled)
+	}
+	return strings.Join(out, rapid.SampledFrom([]string{" ", ", ", " in "}).Draw(t, "between"))
+}
+
+// csvRow writes cells as one line.
+func csvRow(cells ...string) string {
+	var out strings.Builder
+	w := csv.NewWriter(&out)
+	_ = w.Write(cells)
+	w.Flush()
+	return out.String()
+}
+
+// leakyTranscript returns a transcript that declares each secret once as a name and
+// embeds secrets in all free text.
+func leakyTranscript(t *rapid.T, s secrets) string {
+	text := func() string { return drawText(t, s) }
+	var out strings.Builder
+	line := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
+	line(">>> QMGR %s ibmi", s.manager)
+	line(">>> SQL %s: QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='%s'", s.manager, s.library)
+	out.WriteString("JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TEXT,OWNER,SITE\n" + csvRow("AMQAJRN", s.library, text(), s.short, text()))
+	line(">>> SQL %s: QSYS2.MESSAGE_QUEUE_INFO", s.manager)
+	out.WriteString("MESSAGE_ID,MESSAGE_TEXT,MESSAGE_TOKENS,FROM_USER,FROM_JOB,FROM_PROGRAM,MESSAGE_KEY,STATUS,SIZE\n" +
+		csvRow("AMQ7460", text(), text(), s.user, "123456/"+s.user+"/"+s.application, s.application, text(), text(), text()))
+	line(">>> MQSC %s: DISPLAY CONN(*) ALL", s.manager)
+	line("%s\nAMQ8276I: Display Connection details.", text())
+	line("   CONN(6F4A1568220E0021) CONNAME(%s(1414)) APPLTAG(%s) DESCR('%s')", anyCase(t, s.host), s.application, strings.ReplaceAll(text(), "'", "."))
+	line("   STATUS(%s) QUEUE(%s) TYPE(%s) PROGRAM(%s)", anyCase(t, s.queue), s.queue, anyCase(t, s.short), anyCase(t, s.user))
+	line(">>> MQSC %s: DISPLAY QSTATUS('%s') WHERE(APPLTAG EQ %s)\n%s", s.manager, s.queue, anyCase(t, s.application), text())
+	line(">>> FILE %s: /QIBM/UserData/mqm/%s/mqs.ini\n# %s\nSite=%s\nQueueManager:\n   Name=%s\n%s=1\n%s",
+		s.manager, anyCase(t, s.manager), text(), text(), s.manager, anyCase(t, s.manager), text())
+	line(`>>> FILE %s: AMQERR01.json%s{"host":"%s","message":"%s","%s":"x"}`, s.manager, "\n", s.host, strings.ReplaceAll(text(), `\`, "/"), s.manager)
+	line(">>> ERROR CL %s: DSPOBJD OBJ(%s/%s)\n%s", s.manager, s.library, anyCase(t, s.application), text())
+	line(">>> SYSLOG %s\n%s", s.manager, text())
+	line(">>> LOGDIR %s: /var/%s/active\nS0000100.LOG 16785408 2026-05-28T02:00:00Z %s 0660", s.manager, s.user, s.user)
+	line(">>> USRSPC %s: %s/AMQJRNINF BASE64\n%s", s.manager, s.library,
+		strings.TrimSpace(string(encodeBase64(encodeEBCDIC(fmt.Sprintf("AMQA000037%-10.10s20260520090014327", s.library))))))
+	line(">>> FILE %s: /etc/x BASE64\n%s", s.manager, strings.TrimSpace(string(encodeBase64([]byte(text()+"\n"+text())))))
+	line(">>> HOLD %s: holds", s.manager)
+	out.WriteString("ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" + csvRow(text(), "", "", s.library, s.library+"/AMQA000037", text()) + csvRow(s.user, "", "", "", text(), text()))
+	line(">>> NOTE %s: notes", s.manager)
+	out.WriteString("ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n" + csvRow(s.user+"-17", "", text(), s.library, anyCase(t, s.short), text(), text()))
+	line(">>> STORE %s: manifests", s.manager)
+	out.WriteString("STORE,QUEUE_MANAGER,SHA256\n" + csvRow(s.application, s.manager, text()))
+	return out.String()
+}
+
+// No known name survives, in any letter case or context. Short names are checked only at
+// word boundaries.
+func TestAnonymiseLeaksNothing(t *testing.T) {
+	testrun.Checks(t, 40, 300)
+	rapid.Check(t, func(t *rapid.T) {
+		s := drawSecrets(t)
+		text := leakyTranscript(t, s)
+		transcript, err := parseText(strings.ReplaceAll(text, "\n\\", "\n\\\\"), nil) // body lines that begin with a backslash
+		if err != nil {
+			t.Fatalf("%v in\n%s", err, text)
+		}
+		got, err := Anonymise(transcript, []byte("a key for tests"))
+		if err != nil {
+			t.Fatalf("%v of\n%s", err, text)
+		}
+		all := strings.ToUpper(allText(t, got))
+		for _, secret := range s.list() {
+			pattern := regexp.QuoteMeta(secret)
+			if len(secret) < minEmbeddedLength {
+				pattern = `(^|[^\pL\pN])` + pattern + `($|[^\pL\pN])`
+			}
+			if at := regexp.MustCompile(pattern).FindStringIndex(all); at != nil {
+				t.Fatalf("%s leaked: ...%s...\nfrom\n%s", secret, all[max(0, at[0]-60):min(len(all), at[1]+60)], text)
+			}
+		}
+	})
+}
+
+// allText returns the written transcript plus every body decoded from BASE64 and EBCDIC.
+func allText(t interface{ Fatal(...any) }, transcript *Transcript) string {
+	var out strings.Builder
+	out.WriteString(canonicalText(t, transcript))
+	for _, e := range transcript.entries {
+		if b, ok := e.(*block); ok {
+			out.Write(b.body)
+			for _, c := range b.body {
+				out.WriteByte(max(fromEBCDIC(c), ' '))
+			}
+		}
+	}
+	return out.String()
+}
+
+// site holds the generated names of a Multiplatforms site.
+type site struct {
+	manager, dir, data, log        string
+	user, group, host, application string
+	queue, channel, file           string
+}
+
+// secrets returns the names that must not leak.
+func (s site) secrets() []string {
+	return []string{s.manager, s.dir, s.data, s.user, s.group, s.host, s.application, s.queue, s.channel, s.file}
+}
+
+func drawSite(t *rapid.T) site {
+	word := func(name string) string { return rapid.StringMatching(`[a-z][a-z0-9]{5,7}`).Draw(t, name) }
+	s := site{
+		manager: rapid.StringMatching(`[A-Z][A-Z0-9]{5,7}([./_%][A-Z]{5}){0,2}`).Draw(t, "manager"),
+		data:    word("data"), user: word("user"), group: word("group"), host: word("host") + ".example.org",
+		application: word("application"), queue: strings.ToUpper(word("queue")) + ".IN", channel: "TO." + strings.ToUpper(word("channel")), file: word("file"),
+	}
+	s.dir = strings.NewReplacer(".", "!", "/", "&").Replace(s.manager) + rapid.SampledFrom([]string{"", ".000"}).Draw(t, "ending")
+	s.log = "/" + s.data + "/log/" + s.dir + "/active"
+	for _, name := range s.secrets() {
+		folded := strings.ToUpper(name)
+		if vocabulary[folded] || harmless.MatchString(folded) || attributeNames[folded] || standardPathParts[folded] || newLexicon(nil).isKept(folded) || strings.Count(strings.ToUpper(strings.Join(s.secrets(), " ")), folded) > 2 {
+			t.Skip("name is an MQ keyword or part of another name")
+		}
+	}
+	return s
+}
+
+// transcript returns a transcript of the site, with each name wherever MQ's commands and
+// files print it.
+func (s site) transcript(t *rapid.T) string {
+	var out strings.Builder
+	block := func(query, format string, args ...any) {
+		fmt.Fprintf(&out, ">>> %s\n%s\n", strings.Replace(query, " ", " "+s.manager+": ", 1), strings.TrimSuffix(fmt.Sprintf(format, args...), "\n"))
+	}
+	media := rapid.IntRange(100, 131).Draw(t, "media")
+	restart := rapid.IntRange(100, 131).Draw(t, "restart")
+	status := fmt.Sprintf(`5724-H72 (C) Copyright IBM Corp. 1994, 2024.
+Starting MQSC for queue manager %[1]s.
+
+
+     1 : DISPLAY QMSTATUS ALL
+AMQ8705I: Display Queue Manager Status Details.
+   QMNAME(%[1]s)   STATUS(RUNNING)   CHINIT(RUNNING)   CMDSERV(RUNNING)   CONNS(7)   STANDBY(NOPERMIT)
+   CURRLOG(S0000130.LOG)   RECLOG(S%07[2]d.LOG)   MEDIALOG(S%07[3]d.LOG)   ARCHLOG( )
+   HOSTNAME(%[4]s)   INSTNAME(Installation1)   INSTDESC(of %[5]s)   INSTPATH(/opt/mqm)
+   LOGPATH(%[6]s/)
+   LOGTYPE(LINEAR)   LOGPRIM(3)   LOGSEC(2)   LOGSTRDA(2026-01-01)   LOGSTRTI(10.00.00)   LOGSTRL(<0:0:0:4820>)   LOGUTIL(12)
+   STARTDA(2026-05-01)   STARTTI(04.00.00)   DISKLSN(<0:0:9:1024>)
+One MQSC command read.
+`, s.manager, restart, media, s.host, s.user, s.log)
+	fmt.Fprintf(&out, ">>> QMGR %s multiplatforms\n>>> CLOCK %[1]s 2026-05-28T02:00:00+02:00\n", s.manager)
+	block("FILE /var/mqm/mqs.ini", "# by %s\nQueueManager:\n   Name=%s\n   Prefix=/var/mqm\n   Directory=%s\n   DataPath=/%s/qmgrs/%[3]s\n   InstallationName=Installation1\n",
+		s.user, s.manager, s.dir, s.data)
+	block("CTL dspmqinf "+s.manager, "QueueManager:\n   Name=%s\n   Directory=%s\n", s.manager, s.dir)
+	block("CTL dspmq -m "+s.manager+" -o status -x", "QMNAME(%s)   STATUS(Running)\n    INSTANCE(%s) MODE(Active)\n", s.manager, s.host)
+	block("CTL id", "uid=1001(%[1]s) gid=100(%[2]s) groups=100(%[2]s),999(mqm)\n", s.user, s.group)
+	block("FILE /"+s.data+"/qmgrs/"+s.dir+"/qm.ini",
+		"# of %s\nLog:\n   LogType=LINEAR\n   LogManagement=Manual\n   LogPath=%s/\n   LogPrimaryFiles=3\n   LogSecondaryFiles=2\n   LogWriteIntegrity=TripleWrite\n"+
+			"DiagnosticMessages:\n   Name=%s\n   Service=File\n   Format=json\n   Severities=I,W,E\n   FilePath=/%s/%[1]s\nQMErrorLog:\n   ExcludeMessage=7467\n",
+		s.user, strings.TrimSuffix(s.log, "/active"), s.application, s.data)
+	block("MQSC DISPLAY QMSTATUS ALL", "%s", status)
+	files := ""
+	for n := 100; n < 131; n++ {
+		files += fmt.Sprintf("S%07d.LOG 16785408 2026-05-27T20:00:00.5Z %s:%s -rw-rw----\n", n, s.user, s.group)
+	}
+	block("LOGDIR "+s.log, "%sR0000099.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n%q 12 2026-05-27T20:00:00Z %q -rw-------\n",
+		files, s.file+" of "+s.user, s.user+" x:"+s.group)
+	block("LOGDIR "+strings.TrimSuffix(s.log, "/active"), "active 4096 2026-05-27T20:00:00Z %s:%s drwxrws---\namqhlctl.lfh 4096 - - -\n%s 1\n", s.user, s.group, s.file)
+	block("MQSC DISPLAY QMSTATUS ALL", "%s", status)
+	block("MQSC DISPLAY QMGR QMID", "AMQ8408I: Display Queue Manager details.\n   QMNAME(%[1]s)   QMID(%[1]s_2026-01-01_10.00.00)\n", s.manager)
+	block("SPACE "+s.log, "size 1000000\nfree 500000\n")
+	block("MQSC DISPLAY CONN(*) ALL", `AMQ8276I: Display Connection details.
+   CONN(6F4A1568220E0021)   EXTCONN(%s)   TYPE(CONN)   PID(4711)   TID(7)   APPLDESC(WebSphere MQ Channel)
+   APPLTAG(%s)   APPLTYPE(USER)   CHANNEL(%s)   CONNAME(%s)   USERID(%s)   UOWLOG(S0000112.LOG)   UOWSTDA(2026-05-27)   UOWSTTI(13.00.00)   UOWSTATE(ACTIVE)
+   OBJNAME(%s)   OBJTYPE(QUEUE)
+`, strings.ToUpper(hex.EncodeToString([]byte("AMQC"+s.manager))), s.application, s.channel, s.host, s.user, s.queue)
+	block("MQSC DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8450I: Display queue status details.\n   QUEUE(%s)   TYPE(QUEUE)   CURDEPTH(7)   MEDIALOG(S%07d.LOG)\n", s.queue, media)
+	block("FILE /"+s.data+"/qmgrs/"+s.dir+"/errors/AMQERR01.LOG", `----- amqzmuc0.c : 1 ----------------------------------------------------------
+05/27/2026 11:31:51 PM - Process(14223.1) User(%s) Program(amqzmuc0)
+                    Host(%s) Installation(Installation1)
+                    VRMF(9.3.0.15) QMgr(%s)
+                    Time(2026-05-27T21:31:51.943Z)
+                    CommentInsert1(%[3]s)
+                    CommentInsert2(S0000112.LOG)
+
+AMQ7467I: The oldest log file required to start queue manager %[3]s is
+S0000112.LOG.
+
+EXPLANATION:
+Channel %s of %s.
+`, s.user, s.host, s.manager, s.channel, s.queue)
+	block("FILE /"+s.data+"/qmgrs/"+s.dir+"/errors/AMQERR01.json",
+		`{"ibm_messageId":"AMQ9999E","host":%q,"ibm_userName":%q,"ibm_serverName":%q,"ibm_commentInsert1":%q,"message":"AMQ9999E: Channel '%s' to host '%[1]s' ended for %[2]s."}`,
+		s.host, s.user, s.manager, s.channel, s.channel)
+	block("HOLD holds", "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,S0000110.LOG,of %s\n", s.user)
+	return out.String()
+}
+
+// No name survives in any letter case or in hexadecimal; extent names are kept.
+func TestAnonymiseMultiplatformsLeaksNothing(t *testing.T) {
+	testrun.Checks(t, 40, 300)
+	rapid.Check(t, func(t *rapid.T) {
+		s := drawSite(t)
+		text := s.transcript(t)
+		first, err := parseText(text, nil)
+		if err != nil {
+			t.Fatalf("%v in\n%s", err, text)
+		}
+		got := strings.ToUpper(canonicalText(t, mustAnonymise(t, first)))
+		for _, secret := range s.secrets() {
+			for _, form := range []string{strings.ToUpper(secret), strings.ToUpper(hex.EncodeToString([]byte(secret)))} {
+				if at := strings.Index(got, form); at >= 0 {
+					t.Fatalf("%s leaked: ...%s...\nfrom\n%s", secret, got[max(0, at-60):min(len(got), at+60)], text)
+				}
+			}
+		}
+		for _, kept := range []string{"S0000100.LOG", "R0000099.LOG", "UOWLOG(S0000112.LOG)", "MODE(ACTIVE)", "LOGMANAGEMENT=MANUAL", "SERVICE=FILE", "999(MQM)", "-RW-RW----", "AMQHLCTL.LFH 4096 - - -"} {
+			if !strings.Contains(got, kept) {
+				t.Fatalf("%s is gone from\n%s", kept, got)
+			}
+		}
+	})
+}
+
+func TestAnonymisePreservesMultiplatformsPlan(t *testing.T) {
+	testrun.Checks(t, 20, 300)
+	rapid.Check(t, func(t *rapid.T) {
+		first, err := parseText(drawSite(t).transcript(t), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		second, names, err := anonymise(first, []byte("a key for tests"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, got := names.rename(holdReason.ReplaceAllString(extentPlan(t, first), "")), holdReason.ReplaceAllString(extentPlan(t, second), "")
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Fatalf("%s\n%s", diff, canonicalText(t, second))
+		}
+	})
+}
+
+// extentPlan returns the observed data and the retention decision as text.
+func extentPlan(t *rapid.T, transcript *Transcript) string {
+	got, err := multi.ReadExtents(t.Context(), transcript.Player(), transcript.Targets()[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(got.Inventory.Segments) == 0 || len(got.Inventory.Needs) == 0 {
+		t.Fatalf("nothing to plan: %+v", got.Inventory.Open)
+	}
+	decision := recovery.Decide([]recovery.Inventory{got.Inventory}, recovery.Promise{Strategy: recovery.Conservative})
+	return fmt.Sprintf("%+v\n%+v\n%+v\n%+v", got.Inventory, got.Log, got.Extents, decision)
+}

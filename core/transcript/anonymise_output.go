@@ -1,0 +1,371 @@
+package transcript
+
+import (
+	"bytes"
+	"encoding/csv"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+var (
+	// structuredValue matches the structured parts of MQ output and files: an attribute
+	// with its value (which may contain one pair of parentheses, as in CONNAME), a JSON
+	// field, a quoted word or a version number.
+	structuredValue = regexp.MustCompile(`([A-Za-z][A-Za-z0-9_]*)\(((?:'[^']*'|[^()']|\([^()]*\))*)\)` +
+		`|"([A-Za-z_]+)"(\s*:\s*)"([^"]*)"` +
+		`|'([^'\s]+)'` +
+		`|(?i:\b(?:version|release|level|vrmf)[ \t:]+)[0-9]+(?:\.[0-9]+){1,3}\b`)
+	iniStanza  = regexp.MustCompile(`^\s*([A-Za-z]+):\s*$`)
+	iniComment = regexp.MustCompile(`^\s*[#;]`)
+	iniSetting = regexp.MustCompile(`^(\s*)([A-Za-z]+)(\s*=\s*)(.*)$`)
+	// valueRun matches one name in a value.
+	valueRun = regexp.MustCompile(`[^\s,()']+`)
+	// sqlCondition matches a COLUMN='value' condition of an SQL query.
+	sqlCondition = regexp.MustCompile(`([A-Za-z0-9_]+)(\s*=\s*')((?:[^']|'')*)(')`)
+	// managerID matches a QMID: a queue manager's name and creation time.
+	managerID = regexp.MustCompile(`^([A-Za-z0-9._/%]{1,48})(_[0-9]{4}-[0-9]{2}-[0-9]{2}_[0-9]{2}\.[0-9]{2}\.[0-9]{2})$`)
+	notBlank  = regexp.MustCompile(`\S+`)
+)
+
+// document rewrites a line of MQ output or of an MQ file. Values are rewritten according
+// to their attribute; in the surrounding prose only known names are replaced.
+func (s *scrubber) document(line string) string {
+	if iniComment.MatchString(line) {
+		return s.freeText(line, personal)
+	}
+	if m := iniStanza.FindStringSubmatch(line); len(m) > 1 && attributeNames[strings.ToUpper(m[1])] {
+		return line
+	}
+	if m := iniSetting.FindStringSubmatch(line); m != nil {
+		return m[1] + s.label(m[2]) + m[3] + s.setting(m[2], m[4])
+	}
+	return s.prose(line, func(gap string) string { return s.freeText(gap, lenient) })
+}
+
+// label rewrites an attribute name. MQ's own are kept; in others, known names are
+// replaced.
+func (s *scrubber) label(word string) string {
+	if attributeNames[strings.ToUpper(word)] {
+		return word
+	}
+	return s.knownNames(word)
+}
+
+// prose rewrites the structured values in a line, and applies between to the remaining
+// text.
+func (s *scrubber) prose(line string, between func(string) string) string {
+	var out strings.Builder
+	end := 0
+	for _, m := range structuredValue.FindAllStringSubmatchIndex(line, -1) {
+		group := func(n int) string {
+			if m[2*n] < 0 {
+				return ""
+			}
+			return line[m[2*n]:m[2*n+1]]
+		}
+		out.WriteString(between(line[end:m[0]]))
+		end = m[1]
+		switch {
+		case m[2] >= 0:
+			out.WriteString(s.label(group(1)) + "(" + s.value(group(1), group(2)) + ")")
+		case m[6] >= 0:
+			out.WriteString(`"` + s.label(group(3)) + `"` + group(4) + `"` + s.setting(group(3), group(5)) + `"`)
+		case m[12] >= 0:
+			out.WriteString("'" + s.value("", group(6)) + "'")
+		default:
+			out.WriteString(line[m[0]:m[1]])
+		}
+	}
+	out.WriteString(between(line[end:]))
+	return out.String()
+}
+
+// value rewrites an attribute's value. Anything not known to be harmless is treated as a
+// name.
+func (s *scrubber) value(attribute, value string) string {
+	attribute = strings.ToUpper(attribute)
+	if pseudonym, known := s.lexicon.pseudonym(value); known && !enumerated[attribute] { // check first: a name with a slash would be mistaken for a path
+		return pseudonym
+	}
+	if id := managerID.FindStringSubmatch(value); id != nil {
+		return s.name(id[1]) + id[2]
+	}
+	switch {
+	case textAttributes[attribute]:
+		return s.freeText(value, personal)
+	case segmentAttributes[attribute]:
+		return valueRun.ReplaceAllStringFunc(value, s.segment)
+	case versionAttributes[attribute] && !strings.ContainsFunc(value, isLetter):
+		return value
+	case strings.Contains(value, "://"):
+		return s.freeText(value, strict)
+	case strings.ContainsAny(value, `/\`) && strings.ContainsFunc(value, isLetter) && !harmless.MatchString(value):
+		return s.path(value)
+	}
+	return valueRun.ReplaceAllStringFunc(value, func(run string) string {
+		folded := strings.ToUpper(run)
+		if enumerated[attribute] && vocabulary[folded] {
+			return run
+		}
+		return s.valueWord(run)
+	})
+}
+
+// valueWord rewrites one word of a value.
+func (s *scrubber) valueWord(run string) string {
+	bare, port, _ := strings.Cut(run, ":")
+	switch {
+	case ipv4.MatchString(bare):
+		return s.name(bare) + run[len(bare):]
+	case port != "" && harmless.MatchString(port) && !strings.Contains(port, ":"):
+		return s.maybeName(bare) + run[len(bare):]
+	case productProgram.MatchString(strings.ToUpper(run)):
+		return s.knownNames(run)
+	}
+	if ip, ok := s.ipv6(run); ok {
+		return ip
+	}
+	return s.maybeName(run)
+}
+
+// setting rewrites the value of an ini key or JSON field: a single word as a value,
+// anything longer as prose.
+func (s *scrubber) setting(key, value string) string {
+	bare := strings.TrimSpace(value)
+	switch {
+	case versionAttributes[strings.ToUpper(key)]:
+		return s.value(key, value)
+	case strings.HasPrefix(bare, "/") || strings.Contains(value, `:\`):
+		return s.path(value)
+	case namedField.MatchString(key), notBlank.FindString(value) == bare && !strings.ContainsAny(value, "()'"):
+		return s.value("", value)
+	}
+	return s.prose(value, func(gap string) string { return s.freeText(gap, lenient) })
+}
+
+var pathPart = regexp.MustCompile(`[^/\\,'"]+`)
+
+// path rewrites the components of a path, except standard directories and QSYS.LIB object
+// types such as LIB and USRSPC.
+func (s *scrubber) path(path string) string {
+	return pathPart.ReplaceAllStringFunc(path, func(part string) string {
+		if standardPathParts[strings.ToUpper(strings.TrimSpace(part))] {
+			return part
+		}
+		for _, kind := range []string{".LIB", ".USRSPC", ".JRNRCV", ".JRN", ".MSGQ"} {
+			if base, ok := strings.CutSuffix(part, kind); ok {
+				return s.name(base) + kind
+			}
+		}
+		return s.maybeName(part)
+	})
+}
+
+// query rewrites the text of a query according to its language.
+func (s *scrubber) query(b *block) string {
+	switch b.language {
+	case mq.SQL, mq.DB2:
+		return s.service(b.language, b.text)
+	case mq.UsrSpc:
+		return innerPart.ReplaceAllStringFunc(b.text, s.name)
+	case mq.LogDir, mq.File, mq.Space:
+		return s.path(b.text)
+	}
+	if b.language.OfHost() {
+		if b.isAgentQuery() {
+			return b.text
+		}
+		return s.freeText(b.text, strict)
+	}
+	if b.language == mq.CTL {
+		return s.controlCommand(b.text)
+	}
+	if b.language == mq.MVS {
+		return s.xcfLine(b.text)
+	}
+	verb, rest := cutWord(b.text)
+	return s.prose(verb, s.keywords) + s.prose(rest, s.keywords)
+}
+
+// service rewrites a query for an SQL service. IBM's service names are kept; in any other
+// text, known names are replaced.
+func (s *scrubber) service(language mq.Language, text string) string {
+	if _, _, err := classify.Classify(language, text); err != nil {
+		text = s.freeText(text, lenient)
+	}
+	return sqlCondition.ReplaceAllStringFunc(text, func(c string) string {
+		m := sqlCondition.FindStringSubmatch(c)
+		return m[1] + m[2] + s.cell(columnOf(m[1]), m[3]) + m[4]
+	})
+}
+
+// keywords rewrites the words of a command, except its keywords.
+func (s *scrubber) keywords(text string) string {
+	return notBlank.ReplaceAllStringFunc(text, func(word string) string {
+		if attributeNames[strings.ToUpper(word)] {
+			return word
+		}
+		return s.freeText(word, lenient)
+	})
+}
+
+// columnKind selects how a column's cells are anonymised.
+type columnKind uint8
+
+const (
+	plainColumn    columnKind = iota // numbers, times and known values; any other word is treated as a name
+	nameColumn                       // one name
+	segmentColumn                    // a segment name
+	textColumn                       // program-generated text
+	personalColumn                   // text written by people
+	jobColumn                        // 123456/USER/JOB
+	programColumn                    // MQ's own programs are kept
+	digestColumn                     // hexadecimal digits
+	identityColumn                   // key=value parts of a log identity
+)
+
+// columns classifies columns by their full name.
+var columns = map[string]columnKind{
+	"JOURNAL_RECEIVER_NAME": segmentColumn, "ATTACHED_JOURNAL_RECEIVER_NAME": segmentColumn,
+	"PREVIOUS_JOURNAL_RECEIVER": segmentColumn, "NEXT_JOURNAL_RECEIVER": segmentColumn, "SEGMENT": segmentColumn,
+	"LIBRARY": nameColumn, "QUEUE_MANAGER": nameColumn, "STORE": nameColumn, "INCARNATION": identityColumn,
+	"JOURNAL_NAME": nameColumn, "SOURCE_JOURNAL": nameColumn, "REMOTE_JOURNAL": nameColumn,
+	"REMOTE_DATABASE_NAME": nameColumn, "RDB_NAME": nameColumn, "DEVICE_DESCRIPTION_NAME": nameColumn,
+	"MESSAGE_QUEUE": nameColumn, "MESSAGE_QUEUE_NAME": nameColumn,
+	"HOST_NAME": nameColumn, "USER_NAME": nameColumn, "AUTHORIZATION_NAME": nameColumn, "JOURNAL_ASPGRP": nameColumn,
+	"FROM_JOB": jobColumn, "JOB_NAME": jobColumn,
+	"MESSAGE_TOKENS": textColumn, "REASON": personalColumn, "TEXT": personalColumn, "JOURNAL_TEXT": personalColumn, "DESCRIPTIVE_TEXT": personalColumn,
+	"FROM_PROGRAM": programColumn, "SHA256": digestColumn, "MESSAGE_KEY": digestColumn, "ASSOCIATED_MESSAGE_KEY": digestColumn,
+}
+
+// columnSuffixes classifies the remaining columns by suffix.
+var columnSuffixes = []struct {
+	suffix string
+	kind   columnKind
+}{
+	{"_LIBRARY", nameColumn}, {"_SYSTEM", nameColumn}, {"_USER", nameColumn}, {"_ASP_NAME", nameColumn},
+	{"_ASP_GROUP", nameColumn}, {"_TEXT", textColumn},
+}
+
+func columnOf(name string) columnKind {
+	name = strings.ToUpper(strings.TrimSpace(name))
+	if kind, ok := columns[name]; ok {
+		return kind
+	}
+	for _, s := range columnSuffixes {
+		if strings.HasSuffix(name, s.suffix) {
+			return s.kind
+		}
+	}
+	return plainColumn
+}
+
+// table rewrites a CSV response cell by cell. The first line names the columns.
+func (s *scrubber) table(body []byte) ([]byte, error) {
+	if len(bytes.TrimSpace(body)) == 0 {
+		return body, nil
+	}
+	r := csv.NewReader(bytes.NewReader(body))
+	r.FieldsPerRecord = -1
+	rows, err := r.ReadAll()
+	if err != nil {
+		return nil, fmt.Errorf("not CSV, so names in it cannot be found: %w", err)
+	}
+	kinds := make([]columnKind, len(rows[0]))
+	for i, name := range rows[0] {
+		kinds[i] = columnOf(name)
+		if kinds[i] == plainColumn && !columnNames[strings.ToUpper(strings.TrimSpace(name))] {
+			rows[0][i] = s.freeText(name, lenient)
+		}
+	}
+	for _, row := range rows[1:] {
+		for i := range row {
+			kind := plainColumn
+			if i < len(kinds) {
+				kind = kinds[i]
+			}
+			row[i] = s.cell(kind, row[i])
+		}
+	}
+	var out bytes.Buffer
+	w := csv.NewWriter(&out)
+	if err := w.WriteAll(rows); err != nil {
+		return nil, err
+	}
+	return out.Bytes(), nil
+}
+
+// digest matches a hexadecimal hash or message key.
+var digest = regexp.MustCompile(`^(0[xX])?[0-9A-Fa-f]*[0-9][0-9A-Fa-f]*$`)
+
+func (s *scrubber) cell(kind columnKind, cell string) string {
+	switch kind {
+	case nameColumn:
+		return s.name(cell)
+	case segmentColumn:
+		return s.segment(cell)
+	case personalColumn:
+		return s.userText(cell)
+	case textColumn:
+		return s.freeText(cell, strict)
+	case digestColumn:
+		if len(cell) >= 8 && digest.MatchString(cell) {
+			return s.knownNames(cell)
+		}
+	case identityColumn:
+		return s.logIdentity(cell)
+	case programColumn:
+		return s.program(cell)
+	case jobColumn:
+		parts := strings.Split(cell, "/")
+		for i := range parts {
+			if !harmless.MatchString(parts[i]) {
+				parts[i] = s.program(parts[i])
+			}
+		}
+		return strings.Join(parts, "/")
+	}
+	return s.plainCell(cell)
+}
+
+// logIdentity rewrites an incarnation so that it still matches the anonymised
+// QMID and LOGPATH. Its keys and times are kept.
+func (s *scrubber) logIdentity(cell string) string {
+	parts := strings.Split(cell, "; ")
+	for i, part := range parts {
+		switch key, value, _ := strings.Cut(part, "="); key {
+		case "qmid", "log":
+			parts[i] = key + "=" + s.value(key, value)
+		case "begun", "since", "life":
+			parts[i] = key + "=" + s.freeText(value, strict)
+		default:
+			parts[i] = s.plainCell(part)
+		}
+	}
+	return strings.Join(parts, "; ")
+}
+
+// program rewrites a program or job name, keeping MQ's own.
+func (s *scrubber) program(name string) string {
+	if productProgram.MatchString(strings.ToUpper(strings.TrimSpace(name))) {
+		return s.knownNames(name)
+	}
+	return s.name(name)
+}
+
+// plainCell rewrites a cell that should hold a number, time or state. Any other word is
+// treated as a name.
+func (s *scrubber) plainCell(cell string) string {
+	bare := strings.TrimSpace(cell)
+	switch {
+	case bare == "" || vocabulary[strings.ToUpper(bare)]:
+		return cell
+	case strings.ContainsAny(bare, " \t\n\r/\\:@"):
+		return s.freeText(cell, strict)
+	}
+	return s.maybeName(cell)
+}

@@ -1,0 +1,336 @@
+package transcript
+
+import (
+	"net/netip"
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+// strictness selects how words that are not known names are treated.
+type strictness uint8
+
+const (
+	lenient  strictness = iota // MQ's own prose: unknown words are kept
+	strict                     // program-generated text: unknown words are masked
+	personal                   // text written by people: numbers other than times are masked too
+)
+
+var (
+	// textToken matches a token of free text: a timestamp, a URL, or a word with the
+	// punctuation used in names, paths and addresses.
+	textToken = regexp.MustCompile(`[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}[.:][0-9]{2}[.:][0-9]{2}([.,][0-9]+)?|[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>()` + "`" + `]+|[\pL\pN_.$#@%!&/\\*:+~-]+`)
+	// harmless matches numbers, times and message IDs.
+	harmless = regexp.MustCompile(`^([^\pL]*|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+(Z|[+-][0-9:]+)?|AMQ[0-9]{4,5}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z]?|SQL[0-9]{4,5}[A-Z]?|SQLSTATE[0-9]{5}|(CP[A-Z]|MCH)[0-9A-F]{4})$`)
+	// wordRun matches an alphanumeric word.
+	wordRun = regexp.MustCompile(`[\pL\pN]+`)
+	// trailingTimestamp matches a word that ends in a timestamp. Substitution data has
+	// fixed-width fields, so no blank follows a ten-character library name.
+	trailingTimestamp = regexp.MustCompile(`^(.*[^0-9])([0-9]{13,})$`)
+	// segmentNameForm matches an IBM i object name or a data set name.
+	segmentNameForm = regexp.MustCompile(`^[A-Za-z0-9_#$@.*]{1,44}$`)
+	// innerPart matches the text between path and port separators.
+	innerPart = regexp.MustCompile(`[^/\\:]+`)
+)
+
+func isLetter(r rune) bool { return unicode.IsLetter(r) }
+
+// name returns the pseudonym of a name, or collects the name in the first pass. An
+// IBM-supplied name is kept, except for known names inside it.
+func (s *scrubber) name(name string) string {
+	bare := strings.TrimSpace(name)
+	folded := strings.ToUpper(bare)
+	switch {
+	case folded == "" || ibmSupplied[folded]:
+		return name
+	case s.lexicon.isKept(folded):
+		return s.knownNames(name)
+	case s.lexicon.zos && dataSetForm.MatchString(bare):
+		return strings.Replace(name, bare, s.dataSet(bare), 1)
+	case s.collecting:
+		s.lexicon.collect(folded)
+		return name
+	}
+	pseudonym, _ := s.lexicon.pseudonym(bare)
+	return strings.Replace(name, bare, pseudonym, 1)
+}
+
+// maybeName is like name, but keeps numbers, times, vocabulary words and single
+// characters unless they are known names.
+func (s *scrubber) maybeName(word string) string {
+	bare := strings.TrimSpace(word)
+	if pseudonym, known := s.lexicon.pseudonym(bare); known {
+		return strings.Replace(word, bare, pseudonym, 1)
+	}
+	if ipv4.MatchString(bare) {
+		return s.name(word)
+	}
+	if len([]rune(bare)) < 2 || s.lexicon.zos && isAmount(bare) || harmless.MatchString(bare) || vocabulary[strings.ToUpper(bare)] {
+		return word
+	}
+	return s.name(word)
+}
+
+// knownNames replaces only the known names in text.
+func (s *scrubber) knownNames(text string) string {
+	if s.collecting {
+		return text
+	}
+	return s.lexicon.rename(text)
+}
+
+// segment keeps a segment name, except for known names inside it. A qualifier, as in
+// LIBRARY/RECEIVER, is treated as a name.
+func (s *scrubber) segment(text string) string {
+	at := strings.LastIndexByte(text, '/') + 1
+	qualifier, name := text[:at], text[at:]
+	if !segmentNameForm.MatchString(strings.TrimSpace(name)) {
+		return s.freeText(text, strict)
+	}
+	if s.collecting {
+		s.lexicon.segments[strings.ToUpper(strings.TrimSpace(name))] = true
+	}
+	return innerPart.ReplaceAllStringFunc(qualifier, s.name) + s.knownNames(name)
+}
+
+// freeText replaces known names, addresses and absolute paths by pseudonyms, and keeps
+// segment names and times.
+func (s *scrubber) freeText(text string, level strictness) string {
+	return textToken.ReplaceAllStringFunc(text, func(run string) string {
+		key := tokenKey{run, level}
+		rewritten, ok := s.tokenCache[key]
+		if !ok {
+			rewritten = s.token(run, level)
+			s.tokenCache[key] = rewritten
+		}
+		return rewritten
+	})
+}
+
+// noteTag matches the key=value tags that "mqhk note" adds to a group's notes for plans
+// to read.
+var noteTag = regexp.MustCompile(`\b(?:(?:restart|offline|pagesets|unit|copied|lrsn)=[0-9A-F]{12}(?:[0-9A-F]{4})?\b|qsg=(\S{1,4})$)`)
+
+// userText rewrites text written by a person, and keeps its note tags.
+func (s *scrubber) userText(text string) string {
+	var out strings.Builder
+	done := 0
+	for _, at := range noteTag.FindAllStringSubmatchIndex(text, -1) {
+		tag := text[at[0]:at[1]]
+		if group := at[2]; group >= 0 {
+			tag = text[at[0]:group] + s.name(text[group:at[1]])
+		}
+		out.WriteString(s.freeText(text[done:at[0]], personal) + tag)
+		done = at[1]
+	}
+	return out.String() + s.freeText(text[done:], personal)
+}
+
+// tokenKey is the key of the token cache.
+type tokenKey struct {
+	text  string
+	level strictness
+}
+
+// token rewrites one token of free text.
+func (s *scrubber) token(run string, level strictness) string {
+	bare := strings.TrimRight(run, ".:,;!-")
+	tail := run[len(bare):]
+	if strings.Contains(bare, "://") {
+		return s.url(bare) + tail
+	}
+	if pseudonym, known := s.lexicon.pseudonym(bare); known {
+		return pseudonym + tail
+	}
+	if ip, ok := s.ipv6(bare); ok {
+		return ip + tail
+	}
+	switch {
+	case harmless.MatchString(bare):
+		return s.number(bare, level) + tail
+	case emailAddress.MatchString(bare):
+		return s.name(bare) + tail
+	case absolutePath.MatchString(bare):
+		return s.path(bare) + tail
+	}
+	return innerPart.ReplaceAllStringFunc(bare, func(part string) string { return s.word(part, level) }) + tail
+}
+
+// number rewrites a time, a message ID or text without letters.
+func (s *scrubber) number(text string, level strictness) string {
+	letters := strings.ContainsFunc(text, isLetter)
+	if level == personal && !letters && !timestamp.MatchString(text) && !timeOfDay.MatchString(text) {
+		return mask(text)
+	}
+	if letters {
+		return text
+	}
+	return s.addresses(text)
+}
+
+func (s *scrubber) word(word string, level strictness) string {
+	if at := segmentNameLength([]rune(strings.ToUpper(word))); at > 0 && at < len(word) && isWordRune(rune(word[at])) {
+		return word[:at] + s.word(word[at:], level)
+	}
+	if m := trailingTimestamp.FindStringSubmatch(word); m != nil {
+		return s.word(m[1], level) + m[2]
+	}
+	return s.bareWord(word, level)
+}
+
+// bareWord rewrites a word with no adjacent fixed-width field.
+func (s *scrubber) bareWord(word string, level strictness) string {
+	bare := strings.TrimRight(word, ".!-")
+	tail := word[len(bare):]
+	if pseudonym, known := s.lexicon.pseudonym(bare); known {
+		return pseudonym + tail
+	}
+	folded := strings.ToUpper(bare)
+	switch {
+	case harmless.MatchString(bare):
+		return s.number(bare, level) + tail
+	case ibmSupplied[folded], vocabulary[folded]:
+		return word
+	case isDottedName(bare):
+		return s.name(bare) + tail
+	case s.lexicon.isKept(folded), s.lexicon.segments[folded], level == lenient:
+		return s.knownNames(bare) + tail
+	case s.collecting:
+		return word
+	}
+	return s.maskUnknown(bare, level) + tail
+}
+
+// maskUnknown replaces known names in a word and masks everything that is neither known
+// nor harmless.
+func (s *scrubber) maskUnknown(word string, level strictness) string {
+	var out strings.Builder
+	for _, part := range s.lexicon.finder.split(word) {
+		switch part.kind {
+		case knownName:
+			pseudonym, _ := s.lexicon.pseudonym(part.text)
+			out.WriteString(pseudonym)
+		case segmentSpan:
+			out.WriteString(part.text)
+		default:
+			out.WriteString(wordRun.ReplaceAllStringFunc(part.text, func(run string) string {
+				folded := strings.ToUpper(run)
+				number := !strings.ContainsFunc(run, isLetter)
+				if vocabulary[folded] || ibmSupplied[folded] || s.lexicon.segments[folded] || number && level != personal {
+					return run
+				}
+				return mask(run)
+			}))
+		}
+	}
+	return out.String()
+}
+
+// mask hides a word. It keeps the width, because fixed-width fields may follow, and the
+// suffix that identifies a journal name.
+func mask(word string) string {
+	hidden := strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsLetter(r):
+			return 'x'
+		case unicode.IsDigit(r):
+			return '0'
+		}
+		return r
+	}, word)
+	if len(hidden) == len(word) && strings.HasSuffix(word, journalMark) {
+		return hidden[:len(hidden)-len(journalMark)] + journalMark
+	}
+	return hidden
+}
+
+var (
+	// ipv4 matches an IPv4 address. Leading zeros are excluded, because they indicate a
+	// time.
+	ipv4 = regexp.MustCompile(`^(0|[1-9][0-9]{0,2})(\.(0|[1-9][0-9]{0,2})){3}$`)
+	// numberRun matches text that may contain an IPv4 address.
+	numberRun = regexp.MustCompile(`[0-9][0-9.]*`)
+	// timestamp matches a date with an optional time, which is never an address.
+	timestamp = regexp.MustCompile(`^[0-9]{4}-[0-9]{2}-[0-9]{2}([-T ][0-9:.,]+)?$`)
+	// timeOfDay matches a time without a date.
+	timeOfDay = regexp.MustCompile(`^[0-9]{1,2}[.:][0-9]{2}([.:][0-9]{2}([.,][0-9]+)?)?$`)
+	// dotted matches a word containing a dot, such as a host, queue or file name.
+	dotted = regexp.MustCompile(`[\pL\pN_-]\.[\pL\pN_-]`)
+	// dottedNonName matches dotted words that are not names: versions, amounts and
+	// abbreviations.
+	dottedNonName = regexp.MustCompile(`^(?i:[vmqr]{0,3}[0-9]+(\.[0-9]+)*[a-z]?|[0-9]+\.[0-9]+([kmgt]i?b|[mun]?s|h|d)|i\.e|e\.g|a\.m|p\.m)$`)
+	// emailAddress matches a word containing an e-mail address.
+	emailAddress = regexp.MustCompile(`[\pL\pN]@[\pL\pN]`)
+	// absolutePath matches the start of a Unix, Windows or UNC absolute path.
+	absolutePath = regexp.MustCompile(`^([A-Za-z]:[\\/]|/[\pL\pN_.~-]|\\\\)`)
+)
+
+// commonSchemes are URL schemes that reveal nothing about a site.
+var commonSchemes = wordSet(`TCP TLS SSL HTTP HTTPS FTP FTPS SFTP SSH LDAP LDAPS FILE AMQP AMQPS MQTT JDBC DB2 NFS SMB WSS WS`)
+
+// url rewrites a URL. A common scheme is kept; all other parts are treated as possible
+// names.
+func (s *scrubber) url(text string) string {
+	scheme, rest, _ := strings.Cut(text, "://")
+	for part := range strings.SplitSeq(scheme, ":") {
+		if !commonSchemes[strings.ToUpper(part)] {
+			scheme = s.maybeName(scheme)
+			break
+		}
+	}
+	return scheme + "://" + urlComponent.ReplaceAllStringFunc(rest, s.urlPart)
+}
+
+// urlComponent matches one word of a URL, or an IPv6 address in brackets.
+var urlComponent = regexp.MustCompile(`\[[^\]]*\]|[^/?&=;:,\[\]]+`)
+
+// urlPart rewrites one word of a URL.
+func (s *scrubber) urlPart(part string) string {
+	if inner, ok := strings.CutPrefix(part, "["); ok {
+		ip, _ := s.ipv6(strings.TrimSuffix(inner, "]"))
+		return "[" + ip + "]"
+	}
+	if standardPathParts[strings.ToUpper(part)] {
+		return part
+	}
+	return s.maybeName(part)
+}
+
+// ipv6 rewrites an IPv6 address with an optional zone or prefix length. It returns false
+// if text is not one.
+func (s *scrubber) ipv6(text string) (string, bool) {
+	bare, rest := text, ""
+	if at := strings.IndexAny(text, "/%"); at >= 0 {
+		bare, rest = text[:at], text[at:]
+	}
+	ip, err := netip.ParseAddr(bare)
+	if err != nil || !ip.Is6() || ip.IsUnspecified() {
+		return text, false
+	}
+	if zone, ok := strings.CutPrefix(rest, "%"); ok {
+		rest = "%" + s.maybeName(zone)
+	}
+	return s.name(bare) + rest, true
+}
+
+// addresses rewrites the IPv4 addresses in a word without letters.
+func (s *scrubber) addresses(word string) string {
+	if timestamp.MatchString(word) {
+		return word
+	}
+	return numberRun.ReplaceAllStringFunc(word, func(run string) string {
+		bare := strings.TrimRight(run, ".")
+		if !ipv4.MatchString(bare) {
+			return run
+		}
+		return s.name(bare) + run[len(bare):]
+	})
+}
+
+// isDottedName reports whether a word with dots is treated as a single name.
+func isDottedName(word string) bool {
+	folded := strings.ToUpper(word)
+	first, _, _ := strings.Cut(folded, ".")
+	return dotted.MatchString(word) && strings.ContainsFunc(word, isLetter) && !dottedNonName.MatchString(word) &&
+		!standardPathParts[folded] && !ibmSupplied[first] && !ibmSuppliedForm.MatchString(folded)
+}
