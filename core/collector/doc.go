@@ -1,10 +1,8 @@
-// Package collector prints scripts that write a transcript on the system that
-// the transcript is about, for sites whose security allows no connection: an
-// administrator reads the script, runs it with means the system has, and
-// mails the file.
+// Package collector generates scripts that write a transcript on the target system, for
+// sites that allow no remote connection. An administrator reviews the script, runs it
+// with the system's standard tools and sends back the file.
 //
-// A script only reads. The one thing it changes is its output file, which it
-// makes and never replaces. What a service of an older level lacks becomes an
-// ERROR block or an unknown column of the transcript, never the end of the
-// script: a plan on such a transcript says what it misses.
+// A script is read-only apart from its output file, which it never overwrites. A service
+// or column missing from an older release becomes an ERROR block or an absent column, and
+// the script continues; a plan made from the transcript reports the missing data.
 package collector

@@ -9,70 +9,69 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// ibmiTemplate is the script around the blocks: a sequence of compound
-// (dynamic) statements for RUNSQLSTM.
+// ibmiTemplate is the IBM i script: a dynamic compound statement for RUNSQLSTM.
 //
 //go:embed ibmi.sql.tmpl
 var ibmiTemplate string
 
-// answer is one block that the script writes.
-type answer struct {
+// sqlQuery describes one transcript block that the IBM i script writes.
+type sqlQuery struct {
 	Language mq.Language
-	Question string // of the transcript, after the queue manager's name
-	About    string // why it is asked, a comment of the script
-	OneRow   bool   // no row at all is an error
+	Text     string // query text in the block's header
+	About    string // comment in the script
+	OneRow   bool   // an empty result is an error
 	Attempts []attempt
 }
 
-// Header gives the block's header line without the mark.
-func (a answer) Header(o Options) string {
-	return mq.Question{Language: a.Language, QueueManager: o.QueueManager, Text: a.Question}.String()
+// Header returns the block's header line without the prefix.
+func (a sqlQuery) Header(o Options) string {
+	return mq.Question{Language: a.Language, QueueManager: o.QueueManager, Text: a.Text}.String()
 }
 
-// attempt is one way to ask. The next one is taken when it fails: it needs
-// less of the system.
+// attempt is one way to run a query. If it fails, the script tries the next, which works
+// on older releases.
 type attempt struct {
-	Suffix  string // of the header
-	Columns string // first line of the answer; empty: there is none
-	Select  string // gives the lines of the answer; columns as kind marks them
+	Suffix  string // appended to the header
+	Columns string // CSV header line; empty for none
+	Select  string // returns the response lines; columns are marked as described at cellFormat
 }
 
-// Columns of the services, as IBM Docs and the reference give them.
+// Columns of the QSYS2 services, from IBM Docs.
 var (
-	journalColumns = append(typed(text, `JOURNAL_NAME JOURNAL_LIBRARY JOURNAL_TYPE
+	journalColumns = append(columnsOf(textCell, `JOURNAL_NAME JOURNAL_LIBRARY JOURNAL_TYPE
 		ATTACHED_JOURNAL_RECEIVER_NAME ATTACHED_JOURNAL_RECEIVER_LIBRARY MESSAGE_QUEUE MESSAGE_QUEUE_LIBRARY
 		MANAGE_RECEIVER_OPTION DELETE_RECEIVER_OPTION RECEIVER_MAXIMUM_SIZE`),
-		typed(number, `NUMBER_JOURNAL_RECEIVERS TOTAL_SIZE_JOURNAL_RECEIVERS NUMBER_REMOTE_JOURNALS`)...)
+		columnsOf(numberCell, `NUMBER_JOURNAL_RECEIVERS TOTAL_SIZE_JOURNAL_RECEIVERS NUMBER_REMOTE_JOURNALS`)...)
 
-	receiverColumns = concat(typed(text, `JOURNAL_RECEIVER_LIBRARY JOURNAL_RECEIVER_NAME JOURNAL_LIBRARY JOURNAL_NAME STATUS`),
-		typed(number, `SIZE THRESHOLD JOURNAL_RECEIVER_ASP_NUMBER`),
-		typed(stamp, `ATTACH_TIMESTAMP DETACH_TIMESTAMP SAVE_TIMESTAMP`),
-		typed(number, `FIRST_SEQUENCE_NUMBER LAST_SEQUENCE_NUMBER NUMBER_OF_JOURNAL_ENTRIES`),
-		typed(text, `PREVIOUS_JOURNAL_RECEIVER PREVIOUS_JOURNAL_RECEIVER_LIBRARY NEXT_JOURNAL_RECEIVER NEXT_JOURNAL_RECEIVER_LIBRARY
+	receiverColumns = concat(columnsOf(textCell, `JOURNAL_RECEIVER_LIBRARY JOURNAL_RECEIVER_NAME JOURNAL_LIBRARY JOURNAL_NAME STATUS`),
+		columnsOf(numberCell, `SIZE THRESHOLD JOURNAL_RECEIVER_ASP_NUMBER`),
+		columnsOf(timestampCell, `ATTACH_TIMESTAMP DETACH_TIMESTAMP SAVE_TIMESTAMP`),
+		columnsOf(numberCell, `FIRST_SEQUENCE_NUMBER LAST_SEQUENCE_NUMBER NUMBER_OF_JOURNAL_ENTRIES`),
+		columnsOf(textCell, `PREVIOUS_JOURNAL_RECEIVER PREVIOUS_JOURNAL_RECEIVER_LIBRARY NEXT_JOURNAL_RECEIVER NEXT_JOURNAL_RECEIVER_LIBRARY
 			RECEIVER_MAXIMUM_SIZE PENDING_TRANSACTIONS REMOTE_JOURNAL_TYPE`))
 
-	remoteColumns = concat(typed(text, `SOURCE_JOURNAL_LIBRARY SOURCE_JOURNAL REMOTE_DATABASE_NAME REMOTE_JOURNAL_LIBRARY REMOTE_JOURNAL
-		REMOTE_JOURNAL_STATE`), typed(number, `ESTIMATED_TIME_BEHIND`))
+	remoteColumns = concat(columnsOf(textCell, `SOURCE_JOURNAL_LIBRARY SOURCE_JOURNAL REMOTE_DATABASE_NAME REMOTE_JOURNAL_LIBRARY REMOTE_JOURNAL
+		REMOTE_JOURNAL_STATE`), columnsOf(numberCell, `ESTIMATED_TIME_BEHIND`))
 
-	aspColumns = concat(typed(text, `DEVICE_DESCRIPTION_NAME`), typed(number, `ASP_NUMBER`), typed(text, `ASP_STATE ASP_TYPE`),
-		typed(number, `TOTAL_CAPACITY TOTAL_CAPACITY_AVAILABLE`))
+	aspColumns = concat(columnsOf(textCell, `DEVICE_DESCRIPTION_NAME`), columnsOf(numberCell, `ASP_NUMBER`), columnsOf(textCell, `ASP_STATE ASP_TYPE`),
+		columnsOf(numberCell, `TOTAL_CAPACITY TOTAL_CAPACITY_AVAILABLE`))
 )
 
-// service makes the attempt to read a view of QSYS2.
-func service(columns []column, from string) attempt {
-	return attempt{Columns: header(columns), Select: "SELECT " + row(columns) + " FROM " + from}
+// selectFrom returns an attempt that selects columns from a QSYS2 view.
+func selectFrom(columns []column, from string) attempt {
+	return attempt{Columns: csvHeader(columns), Select: "SELECT " + rowExpression(columns) + " FROM " + from}
 }
 
-// beforeList and afterList are the blocks in the order in which they are
-// written: the user space is read before the list and again after it, so that
-// a recovery point that moved in between is seen (reference, IBM i 4.4).
-func beforeList(o Options) []answer {
-	return []answer{
+// beforeList returns the queries up to and including the receiver list, and afterList the
+// rest. Both read the user space, to detect a recovery point that moved while the list
+// was read.
+func beforeList(o Options) []sqlQuery {
+	return []sqlQuery{
 		{
 			Language: mq.SQL,
-			Question: "QSYS2.JOURNAL_INFO",
-			About:    "The journals of the library; a queue manager has one local one.",
-			Attempts: both(journalColumns, "NUMBER_REMOTE_JOURNALS RECEIVER_MAXIMUM_SIZE",
+			Text:     "QSYS2.JOURNAL_INFO",
+			About:    "The library's journals. A queue manager has one local journal.",
+			Attempts: withFallback(journalColumns, "NUMBER_REMOTE_JOURNALS RECEIVER_MAXIMUM_SIZE",
 				"QSYS2.JOURNAL_INFO WHERE JOURNAL_LIBRARY = '"+o.Library+"'"),
 		},
 		recoveryMessages(o),
@@ -81,45 +80,44 @@ func beforeList(o Options) []answer {
 		userSpace(o),
 		{
 			Language: mq.SQL,
-			Question: "QSYS2.JOURNAL_RECEIVER_INFO",
-			About:    "Their receivers, and every other one in the library.",
-			Attempts: both(receiverColumns, "RECEIVER_MAXIMUM_SIZE PENDING_TRANSACTIONS REMOTE_JOURNAL_TYPE NUMBER_OF_JOURNAL_ENTRIES",
+			Text:     "QSYS2.JOURNAL_RECEIVER_INFO",
+			About:    "Their receivers, and all other receivers in the library.",
+			Attempts: withFallback(receiverColumns, "RECEIVER_MAXIMUM_SIZE PENDING_TRANSACTIONS REMOTE_JOURNAL_TYPE NUMBER_OF_JOURNAL_ENTRIES",
 				"QSYS2.JOURNAL_RECEIVER_INFO WHERE JOURNAL_LIBRARY = '"+o.Library+"' OR JOURNAL_RECEIVER_LIBRARY = '"+o.Library+"'"),
 		},
 	}
 }
 
-func afterList(o Options) []answer {
-	return []answer{
+func afterList(o Options) []sqlQuery {
+	return []sqlQuery{
 		userSpace(o),
 		{
 			Language: mq.SQL,
-			Question: "QSYS2.REMOTE_JOURNAL_INFO",
+			Text:     "QSYS2.REMOTE_JOURNAL_INFO",
 			About:    "Remote journals that may not have received everything yet.",
-			Attempts: both(remoteColumns, "ESTIMATED_TIME_BEHIND",
+			Attempts: withFallback(remoteColumns, "ESTIMATED_TIME_BEHIND",
 				"QSYS2.REMOTE_JOURNAL_INFO WHERE SOURCE_JOURNAL_LIBRARY = '"+o.Library+"'"),
 		},
 		{
 			Language: mq.SQL,
-			Question: "QSYS2.ASP_INFO",
-			About:    "How much room there is.",
-			Attempts: []attempt{service(aspColumns, "QSYS2.ASP_INFO")},
+			Text:     "QSYS2.ASP_INFO",
+			About:    "Free disk space.",
+			Attempts: []attempt{selectFrom(aspColumns, "QSYS2.ASP_INFO")},
 		},
 	}
 }
 
-// both tries all columns, then those that every level has.
-func both(columns []column, newer, from string) []attempt {
-	return []attempt{service(columns, from), service(without(columns, newer), from)}
+// withFallback tries all columns, then omits the newer ones.
+func withFallback(columns []column, newer, from string) []attempt {
+	return []attempt{selectFrom(columns, from), selectFrom(without(columns, newer), from)}
 }
 
-// userSpace reads AMQJRNINF as bytes; where BASE64_ENCODE does not exist, as
-// the 37 characters that it holds.
-func userSpace(o Options) answer {
+// userSpace reads AMQJRNINF as bytes or, without BASE64_ENCODE, as 37 characters.
+func userSpace(o Options) sqlQuery {
 	from := " FROM TABLE(QSYS2.USER_SPACE(USER_SPACE => 'AMQJRNINF', USER_SPACE_LIBRARY => '" + o.Library + "'))"
-	return answer{
+	return sqlQuery{
 		Language: mq.UsrSpc,
-		Question: o.Library + "/AMQJRNINF",
+		Text:     o.Library + "/AMQJRNINF",
 		About:    "The older of the two recovery points, as MQ publishes it.",
 		OneRow:   true,
 		Attempts: []attempt{
@@ -129,22 +127,21 @@ func userSpace(o Options) answer {
 	}
 }
 
-// step is an answer with its place in the script.
+// step is a query with its position in the script.
 type step struct {
-	answer
+	sqlQuery
 	N       int // from 1
 	Options Options
 }
 
-// Number tells the attempts of all answers apart; there are at most nine of
-// one.
+// Number returns a unique number for one of the step's at most nine attempts.
 func (s step) Number(attempt int) int { return 10*s.N + attempt + 1 }
 
-func ibmi(o Options) (string, error) {
+func ibmiScript(o Options) (string, error) {
 	t, err := template.New("ibmi").Funcs(template.FuncMap{
-		"literal": literal,
-		"comment": comment,
-		"shell":   assignment,
+		"literal": sqlLiteral,
+		"comment": sqlComment,
+		"shell":   shellAssignment,
 	}).Parse(ibmiTemplate)
 	if err != nil {
 		return "", fmt.Errorf("collector for ibmi: %w", err)
@@ -153,11 +150,11 @@ func ibmi(o Options) (string, error) {
 	data := struct {
 		Options
 		Path, File string
-		Kinds      []kind
+		Kinds      []cellFormat
 		Comma      string
 		Steps      []step
 		After      int // the first step after the list
-	}{Options: o, Path: o.path(), File: o.file(), Kinds: kinds, Comma: comma, After: len(before) + 1}
+	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), Kinds: cellFormats, Comma: comma, After: len(before) + 1}
 	for i, a := range append(before, afterList(o)...) {
 		data.Steps = append(data.Steps, step{a, i + 1, o})
 	}
@@ -166,4 +163,102 @@ func ibmi(o Options) (string, error) {
 		return "", fmt.Errorf("collector for ibmi: %w", err)
 	}
 	return out.String(), nil
+}
+
+// messageColumns are the columns of the view. The table function reads a single queue and
+// lacks the first two.
+var messageColumns = concat(columnsOf(textCell, `MESSAGE_QUEUE_LIBRARY MESSAGE_QUEUE_NAME MESSAGE_ID MESSAGE_TYPE`),
+	columnsOf(numberCell, `SEVERITY`), columnsOf(timestampCell, `MESSAGE_TIMESTAMP`),
+	columnsOf(messageCell, `MESSAGE_TEXT`), columnsOf(tokensCell, `MESSAGE_TOKENS`), columnsOf(messageCell, `MESSAGE_SECOND_LEVEL_TEXT`),
+	columnsOf(keyCell, `MESSAGE_KEY ASSOCIATED_MESSAGE_KEY`), columnsOf(textCell, `FROM_JOB`))
+
+// Filters for the relevant messages. managerFilter selects the recovery points, missing
+// entries and damaged objects. journalFilter selects, from the last month, failed
+// receiver changes, entries that could not be journaled, deletions waiting for a reply,
+// and the replies.
+const (
+	managerFilter = "M.MESSAGE_ID IN ('AMQ7460', 'AMQ7462', 'AMQ7432', 'AMQ7472')"
+	journalFilter = "(M.MESSAGE_ID IN ('CPI70E3', 'CPA7090', 'CPA7025', 'CPA705E', 'CPF7091', 'CPF8135', 'CPF8136', 'CPF8137') OR M.MESSAGE_TYPE = 'REPLY') AND M.MESSAGE_TIMESTAMP > CURRENT TIMESTAMP - 31 DAYS"
+)
+
+// maxMessages limits a response, since a message queue may not have been cleared for
+// years.
+const maxMessages = 500
+
+// recoveryMessages reads the queue manager's own QMQMMSG, not the product's in library
+// QMQM. QMQMMSG may also be the journal's queue, and this block then serves both queries.
+func recoveryMessages(o Options) sqlQuery {
+	return queueMessages(o.Library, "QMQMMSG", "("+managerFilter+" OR "+journalFilter+")", "The recovery points as messages: AMQ7460 and AMQ7462.")
+}
+
+// operatorMessages reads QSYSOPR, the message queue of most journals.
+func operatorMessages() sqlQuery {
+	return queueMessages("QSYS", "QSYSOPR", journalFilter, "Receivers that could not be changed: CPI70E3 on QSYSOPR.")
+}
+
+// journalMessages reads the journal's message queue if it is not QSYSOPR. Its name is
+// known only at run time, so the block matches every queue without a block of its own.
+func journalMessages(o Options) sqlQuery {
+	journal := "QSYS2.JOURNAL_INFO J, "
+	filter := "J.JOURNAL_LIBRARY = '" + o.Library + "' AND J.JOURNAL_NAME LIKE 'AMQ%' AND J.MESSAGE_QUEUE <> 'QSYSOPR'"
+	function := messageSource{
+		columns: "J.MESSAGE_QUEUE_LIBRARY, J.MESSAGE_QUEUE AS MESSAGE_QUEUE_NAME, M.*",
+		from:    journal + "TABLE(QSYS2.MESSAGE_QUEUE_INFO(QUEUE_LIBRARY => J.MESSAGE_QUEUE_LIBRARY, QUEUE_NAME => J.MESSAGE_QUEUE)) M",
+		where:   filter,
+	}
+	view := messageSource{
+		columns: "M.*",
+		from:    journal + "QSYS2.MESSAGE_QUEUE_INFO M",
+		where:   filter + " AND M.MESSAGE_QUEUE_LIBRARY = J.MESSAGE_QUEUE_LIBRARY AND M.MESSAGE_QUEUE_NAME = J.MESSAGE_QUEUE",
+	}
+	return sqlQuery{
+		Language: mq.SQL,
+		Text:     "QSYS2.MESSAGE_QUEUE_INFO",
+		About:    "The same from the journal's own message queue, if any.",
+		Attempts: messageAttempts(function, view, journalFilter),
+	}
+}
+
+// queueMessages reads a named message queue.
+func queueMessages(library, name, filter, about string) sqlQuery {
+	function := messageSource{
+		columns: fmt.Sprintf("'%s' AS MESSAGE_QUEUE_LIBRARY, '%s' AS MESSAGE_QUEUE_NAME, M.*", library, name),
+		from:    fmt.Sprintf("TABLE(QSYS2.MESSAGE_QUEUE_INFO(QUEUE_LIBRARY => '%s', QUEUE_NAME => '%s')) M", library, name),
+	}
+	view := messageSource{
+		columns: "M.*",
+		from:    "QSYS2.MESSAGE_QUEUE_INFO M",
+		where:   fmt.Sprintf("M.MESSAGE_QUEUE_LIBRARY = '%s' AND M.MESSAGE_QUEUE_NAME = '%s'", library, name),
+	}
+	return sqlQuery{
+		Language: mq.SQL,
+		Text:     fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", library, name),
+		About:    about,
+		Attempts: messageAttempts(function, view, filter),
+	}
+}
+
+// messageSource holds the SELECT, FROM and optional WHERE clauses that read a message
+// queue.
+type messageSource struct{ columns, from, where string }
+
+// messageAttempts tries the table function first: it opens one queue, whereas the view
+// scans all queues on the system. Older releases may lack the function or the keys that
+// link a reply to its inquiry, or be unable to cast the substitution data; the message
+// texts name the receivers too.
+func messageAttempts(function, view messageSource, filter string) []attempt {
+	basic := messageColumns
+	for _, name := range []string{"MESSAGE_TOKENS", "MESSAGE_KEY", "ASSOCIATED_MESSAGE_KEY", "FROM_JOB"} {
+		basic = without(basic, name)
+	}
+	return []attempt{function.attempt(messageColumns, filter), function.attempt(basic, filter), view.attempt(basic, filter)}
+}
+
+// attempt selects the newest messages that match filter, oldest first.
+func (q messageSource) attempt(columns []column, filter string) attempt {
+	if q.where != "" {
+		filter = q.where + " AND " + filter
+	}
+	return selectFrom(columns, fmt.Sprintf("(SELECT %s FROM %s WHERE %s ORDER BY M.MESSAGE_TIMESTAMP DESC FETCH FIRST %d ROWS ONLY) X"+
+		" ORDER BY MESSAGE_TIMESTAMP", q.columns, q.from, filter, maxMessages))
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// multiplatformsTemplate is the script for Linux and AIX: POSIX sh, and of the
-// commands what POSIX has, but for the times and owners of files.
+// multiplatformsTemplate is the script for Linux and AIX. It needs only POSIX sh and
+// utilities, except to read file times and owners.
 //
 //go:embed multiplatforms.sh.tmpl
 var multiplatformsTemplate string
@@ -21,13 +21,12 @@ var multiplatformsTemplate string
 // defaultRoot is where MQ keeps its data on AIX and Linux.
 const defaultRoot = "/var/mqm"
 
-// mostPath is the longest path of AIX and Linux.
-const mostPath = 1023
+// maxPathLength is the longest path that both AIX and Linux accept.
+const maxPathLength = 1023
 
-// displays are the commands that the queue manager is asked, in order. The
-// first stands again behind the list of extents, so that a recovery point that
-// moved in between is seen.
-var displays = []string{
+// displayCommands are sent to the queue manager in order. The first is repeated after the
+// extents are listed, to detect a recovery point that moved.
+var displayCommands = []string{
 	"DISPLAY QMSTATUS ALL",
 	"DISPLAY QMGR QMID",
 	"DISPLAY CONN(*) ALL",
@@ -35,43 +34,42 @@ var displays = []string{
 	"DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE",
 }
 
-// onHost checks the options of a script that runs beside a queue manager, and
-// fills in what follows from the name.
-func (o Options) onHost() (Options, error) {
-	if err := o.named(); err != nil {
+// forMultiplatforms validates the options for Multiplatforms and fills in defaults.
+func (o Options) forMultiplatforms() (Options, error) {
+	if err := o.validateCommon(); err != nil {
 		return o, err
 	}
 	if o.Library != "" {
-		return o, errors.New("a library is one of IBM i")
+		return o, errors.New("a library is only valid on IBM i")
 	}
 	if o.DataRoot == "" {
 		o.DataRoot = defaultRoot
 	}
 	if o.Output == "" {
-		o.Output = o.name()
-	} else if err := absolute("output", o.Output); err != nil {
+		o.Output = o.defaultFileName()
+	} else if err := validatePath("output", o.Output); err != nil {
 		return o, err
 	}
 	o.DataRoot = path.Clean(o.DataRoot)
-	return o, absolute("data root", o.DataRoot)
+	return o, validatePath("data root", o.DataRoot)
 }
 
-// absolute refuses a path that a line of a script can't hold. Blanks and quotes
-// it can.
-func absolute(what, name string) error {
-	if !path.IsAbs(name) || len(name) > mostPath || !shell.Printable(name) {
-		return fmt.Errorf("%s %q is not an absolute path of at most %d printable characters", what, name, mostPath)
+// validatePath requires an absolute path that fits on one script line. Blanks and quotes
+// are allowed.
+func validatePath(option, name string) error {
+	if !path.IsAbs(name) || len(name) > maxPathLength || !shell.Printable(name) {
+		return fmt.Errorf("%s %q is not an absolute path of at most %d printable characters", option, name, maxPathLength)
 	}
 	return nil
 }
 
-// multiplatforms gives the shell script, or the MQSC commands alone.
-func multiplatforms(o Options) (string, error) {
+// multiplatformsScript returns the shell script, or only the MQSC commands.
+func multiplatformsScript(o Options) (string, error) {
 	if o.MQSC {
-		return commands(o), nil
+		return mqscScript(o), nil
 	}
 	t, err := template.New("multiplatforms").Funcs(template.FuncMap{
-		"quote":   quote,
+		"quote":   shellQuote,
 		"comment": func(words ...string) string { return "# " + strings.Join(words, " ") },
 	}).Parse(multiplatformsTemplate)
 	if err != nil {
@@ -80,39 +78,39 @@ func multiplatforms(o Options) (string, error) {
 	var out strings.Builder
 	err = t.Execute(&out, struct {
 		Options
-		Script, File, Folder string
-		Displays             []string
-	}{o, o.script(), o.Output, mqini.MangledName(o.QueueManager), displays})
+		Script, File, Dir string
+		Displays          []string
+	}{o, o.scriptName(), o.Output, mqini.MangledName(o.QueueManager), displayCommands})
 	if err != nil {
 		return "", fmt.Errorf("collector for multiplatforms: %w", err)
 	}
 	return out.String(), nil
 }
 
-// script is what the script's own file is called on its pages: QM1 in qm1.sh.
-func (o Options) script() string {
+// scriptName returns the script's file name for its instructions, such as qm1.sh.
+func (o Options) scriptName() string {
 	return strings.ToLower(strings.NewReplacer("/", "-", "%", "-").Replace(o.QueueManager)) + ".sh"
 }
 
-// quote writes a word of the shell that nothing in it ends.
-func quote(text string) (string, error) {
+// shellQuote quotes text as a single shell word.
+func shellQuote(text string) (string, error) {
 	word, ok := shell.Word(text)
 	if !ok {
-		return "", fmt.Errorf("%q holds what can't be shown", text)
+		return "", fmt.Errorf("%q contains unprintable characters", text)
 	}
 	return word, nil
 }
 
-// commands gives the displays as runmqsc reads them from a file, each below the
-// header that its answer gets in a transcript.
-func commands(o Options) string {
+// mqscScript returns the display commands as input for runmqsc, each preceded by its
+// transcript header as a comment.
+func mqscScript(o Options) string {
 	var out strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&out, format+"\n", args...) }
-	line("* mqhk collector for Multiplatforms: what queue manager %s is asked.", o.QueueManager)
-	line("* They are displays alone:  runmqsc %s < FILE", o.QueueManager)
-	line("* In the transcript each answer stands below its header, which is the")
+	line("* mqhk collector for Multiplatforms: queries for queue manager %s.", o.QueueManager)
+	line("* All are DISPLAY commands. Run:  runmqsc %s < FILE", o.QueueManager)
+	line("* In the transcript, put each response below its header, which is the")
 	line("* comment above the command without its asterisk (docs/transcript.md).")
-	for _, text := range append(displays[:len(displays):len(displays)], displays[0]) {
+	for _, text := range append(displayCommands[:len(displayCommands):len(displayCommands)], displayCommands[0]) {
 		line("*\n* >>> MQSC %s: %s\n%s", o.QueueManager, text, text)
 	}
 	return out.String()

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,49 +15,50 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// In every shell the answers are those of the tree and of the commands, and
-// nothing but the output file has changed.
-func TestCollectedOnHost(t *testing.T) {
+// In every shell, the transcript matches the files and command output, and only the
+// output file changes.
+func TestShellScript(t *testing.T) {
 	for name, shell := range shells(t) {
 		t.Run(name, func(t *testing.T) {
-			s := newStation(t, "PAY.%1_a")
-			before := s.tree()
-			p := s.collected(shell...)
-			if diff := cmp.Diff(before, s.tree()); diff != "" {
-				t.Errorf("it changed\n%s", diff)
+			s := newFakeHost(t, "PAY.%1_a")
+			before := s.snapshot()
+			p := s.collect(shell...)
+			if diff := cmp.Diff(before, s.snapshot()); diff != "" {
+				t.Errorf("the script changed files:\n%s", diff)
 			}
 			for _, dir := range []string{s.log, filepath.Dir(s.log)} {
-				body, err := s.ask(p, mq.LogDir, dir)
-				if diff := cmp.Diff(s.listed(dir), lines(t, body)); diff != "" || err != nil {
+				body, err := s.query(p, mq.LogDir, dir)
+				if diff := cmp.Diff(s.wantLogDir(dir), parseLogDir(t, body)); diff != "" || err != nil {
 					t.Errorf("%v\n%s", err, diff)
 				}
 			}
 			for range 2 {
-				if body, err := s.ask(p, mq.MQSC, "DISPLAY QMSTATUS ALL"); err != nil || !strings.Contains(body, "LOGPATH("+s.log+"/)") {
+				if body, err := s.query(p, mq.MQSC, "DISPLAY QMSTATUS ALL"); err != nil || !strings.Contains(body, "LOGPATH("+s.log+"/)") {
 					t.Errorf("%v\n%s", err, body)
 				}
 			}
 			for name, path := range map[string]string{"/var/mqm/mqs.ini": filepath.Join(s.root, "mqs.ini"), filepath.Join(s.data, "qm.ini"): filepath.Join(s.data, "qm.ini")} {
 				want, err := os.ReadFile(path)
 				s.must(err)
-				if body, err := s.ask(p, mq.File, name); err != nil || body != strings.ReplaceAll(string(want), "\r", "") {
+				if body, err := s.query(p, mq.File, name); err != nil || body != strings.ReplaceAll(string(want), "\r", "") {
 					t.Errorf("%v: %q", err, body)
 				}
 			}
-			s.others(p)
-			s.facts(p)
+			s.checkOtherQueries(p)
+			s.checkObservation(p)
 		})
 	}
 }
 
-// facts holds what a plan learns from the transcript against the tree.
-func (s *station) facts(p *transcript.Player) {
+// checkObservation checks that the state read from the transcript matches the fake host.
+func (s *fakeHost) checkObservation(p *transcript.Player) {
 	s.t.Helper()
 	got, err := multi.ReadExtents(s.t.Context(), p, mq.Target{Name: s.manager, Platform: mq.Multiplatforms})
 	s.must(err)
@@ -81,13 +83,13 @@ func (s *station) facts(p *transcript.Player) {
 	}
 }
 
-// others asks the rest of the questions.
-func (s *station) others(p *transcript.Player) {
+// checkOtherQueries checks the responses to the remaining queries.
+func (s *fakeHost) checkOtherQueries(p *transcript.Player) {
 	s.t.Helper()
 	for _, want := range []struct {
-		language   mq.Language
-		text, says string
-		fails      bool
+		language       mq.Language
+		text, contains string
+		fails          bool
 	}{
 		{mq.CTL, "dspmq -m " + s.manager + " -o status -x", "STATUS(Running)", false},
 		{mq.CTL, "dspmqinf " + s.manager, "AMQ7272E: no", true},
@@ -98,18 +100,18 @@ func (s *station) others(p *transcript.Player) {
 		{mq.MQSC, "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I", true},
 		{mq.Space, s.log, "free ", false},
 	} {
-		body, err := s.ask(p, want.language, want.text)
-		if !strings.Contains(body, want.says) || (err != nil) != want.fails {
+		body, err := s.query(p, want.language, want.text)
+		if !strings.Contains(body, want.contains) || (err != nil) != want.fails {
 			s.t.Errorf("%s %s: %v, %q", want.language, want.text, err, body)
 		}
 	}
-	if _, err := s.ask(p, mq.File, filepath.Join(s.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*mq.NotAnswered)) {
-		s.t.Errorf("the error log was read although the points were told: %v", err)
+	if _, err := s.query(p, mq.File, filepath.Join(s.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*mq.NotAnswered)) {
+		s.t.Errorf("the error log was read although the recovery points were reported: %v", err)
 	}
 }
 
-// tree gives what there is below the station but the output file.
-func (s *station) tree() map[string]string {
+// snapshot returns the time, mode and contents of the queue manager's files.
+func (s *fakeHost) snapshot() map[string]string {
 	s.t.Helper()
 	found := map[string]string{}
 	for _, dir := range []string{s.root, s.data, filepath.Dir(s.log)} {
@@ -127,23 +129,23 @@ func (s *station) tree() map[string]string {
 	return found
 }
 
-// Without stat perl lists the directory, without both ls gives the sizes;
-// without timeout, iconv and base64 the answers are the same.
-func TestCollectedWithLessTools(t *testing.T) {
+// Without stat, perl lists the directory; without both, ls supplies the sizes. Missing
+// timeout, iconv or base64 makes no difference.
+func TestShellScriptWithoutOptionalTools(t *testing.T) {
 	for name, extra := range map[string][]string{"perl": {"perl"}, "nothing": {}, "no iconv": {"stat", "timeout", "base64"}} {
 		for shellName, shell := range shells(t) {
 			t.Run(name+" in "+shellName, func(t *testing.T) {
 				t.Parallel()
-				s := newStation(t, "QM1")
-				s.path = s.tools(extra...)
-				p := s.collected(shell...)
-				body, err := s.ask(p, mq.LogDir, s.log)
+				s := newFakeHost(t, "QM1")
+				s.path = s.pathWith(extra...)
+				p := s.collect(shell...)
+				body, err := s.query(p, mq.LogDir, s.log)
 				s.must(err)
-				want, got := s.listed(s.log), lines(t, body)
+				want, got := s.wantLogDir(s.log), parseLogDir(t, body)
 				for file, rest := range want {
 					fields := strings.Fields(rest)
 					switch name {
-					case "perl": // gives whole seconds
+					case "perl": // reports whole seconds
 						fields[1] = fields[1][:len("2006-01-02T15:04:05")] + "Z"
 					case "nothing":
 						fields[1] = "-"
@@ -153,42 +155,42 @@ func TestCollectedWithLessTools(t *testing.T) {
 				if diff := cmp.Diff(want, got); diff != "" {
 					t.Error(diff)
 				}
-				s.others(p)
+				s.checkOtherQueries(p)
 			})
 		}
 	}
 }
 
-// bodies are contents of files that a transcript has to hold.
-var bodies = map[string]string{
+// trickyContents are file contents that must survive in a transcript.
+var trickyContents = map[string]string{
 	"empty": "", "no line end": "Log:", "headers": ">>> QMGR X ibmi\n>>>\n >>> no\n\\>>>\n\\\\\n\\", "UTF-8": "Schlüssel=größer\n",
 	"Latin-1": "Schl\xfcssel\n", "NUL": "a\x00b\n", "one": "\xff", "two": "\xff\xfe", "three": "\xff\xfe\xfd", "four": "\x01\x02\x03\xf4",
 	"long": strings.Repeat("\xfc0123456789", 40), "END": "END\nEND2\n$QM `x` $(x) %s \\n\n", "control": "\x1b[31mred\n", "cut": "gro\xc3",
 }
 
-// Where the points are not told the error log is read, byte for byte, whatever
-// it holds.
-func TestCollectedErrorLog(t *testing.T) {
-	for name, extra := range map[string][]string{"all": extras, "nothing": nil} {
+// If the queue manager does not report its recovery points, the error logs are copied
+// byte for byte.
+func TestShellScriptCopiesErrorLogs(t *testing.T) {
+	for name, extra := range map[string][]string{"all": optionalTools, "nothing": nil} {
 		t.Run(name, func(t *testing.T) {
 			names := []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG", "AMQERR01.json", "AMQERR02.json", "AMQERR03.json"}
-			for cases := range slices.Chunk(slices.Sorted(maps.Keys(bodies)), len(names)) {
-				s := newStation(t, "QM1")
-				s.path = s.tools(extra...)
-				s.says("DISPLAY QMSTATUS ALL", strings.Replace(qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )", 1), 0)
+			for cases := range slices.Chunk(slices.Sorted(maps.Keys(trickyContents)), len(names)) {
+				s := newFakeHost(t, "QM1")
+				s.path = s.pathWith(extra...)
+				s.setResponse("DISPLAY QMSTATUS ALL", strings.Replace(qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )", 1), 0)
 				for i, name := range cases {
-					s.file(filepath.Join(s.data, "errors", names[i]), bodies[name])
+					s.writeFile(filepath.Join(s.data, "errors", names[i]), trickyContents[name])
 				}
-				p := s.collected("/bin/sh")
+				p := s.collect("/bin/sh")
 				for i, name := range names {
-					got, err := s.ask(p, mq.File, filepath.Join(s.data, "errors", name))
+					got, err := s.query(p, mq.File, filepath.Join(s.data, "errors", name))
 					switch {
 					case i >= len(cases):
 						if err == nil {
-							t.Errorf("%s is not there and is %q", name, got)
+							t.Errorf("%s does not exist, but got %q", name, got)
 						}
-					case err != nil, got != bodies[cases[i]] && got != bodies[cases[i]]+"\n":
-						t.Errorf("%s: %v, %q, want %q", cases[i], err, got, bodies[cases[i]])
+					case err != nil, got != trickyContents[cases[i]] && got != trickyContents[cases[i]]+"\n":
+						t.Errorf("%s: %v, %q, want %q", cases[i], err, got, trickyContents[cases[i]])
 					}
 				}
 			}
@@ -196,25 +198,25 @@ func TestCollectedErrorLog(t *testing.T) {
 	}
 }
 
-// What a command prints in another language or character set is kept as it
-// came; one that hangs is ended, with what it had said.
-func TestCollectedAnswers(t *testing.T) {
-	for name, extra := range map[string][]string{"timeout": extras, "no timeout": {"stat"}} {
+// Output in another language or character set is preserved. A command that hangs is
+// killed, and its partial output is kept.
+func TestShellScriptEncodingAndTimeout(t *testing.T) {
+	for name, extra := range map[string][]string{"timeout": optionalTools, "no timeout": {"stat"}} {
 		for shellName, shell := range shells(t) {
 			t.Run(name+" in "+shellName, func(t *testing.T) {
 				t.Parallel()
-				s := newStation(t, "QM1")
-				s.path = s.tools(extra...)
+				s := newFakeHost(t, "QM1")
+				s.path = s.pathWith(extra...)
 				german := "AMQ8147E: IBM MQ-Objekt * nicht gefunden: \xfc\n>>> QMGR X ibmi\n"
-				s.says("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", german, 10)
-				s.command("dspmq", "echo 'QMNAME(QM1) STATUS(Aktiv)'\nexec sleep 300\n")
+				s.setResponse("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", german, 10)
+				s.fakeCommand("dspmq", "echo 'QMNAME(QM1) STATUS(Aktiv)'\nexec sleep 300\n")
 				// The timeout also applies to the commands that do not hang, so retry
 				// with a longer one before failing.
 				for s.seconds = 1; ; s.seconds *= 3 {
-					p := s.collected(shell...)
-					queues, err := s.ask(p, mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
-					_, listErr := s.ask(p, mq.LogDir, s.log)
-					status, hung := s.ask(p, mq.CTL, "dspmq -m QM1 -o status -x")
+					p := s.collect(shell...)
+					queues, err := s.query(p, mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL")
+					_, listErr := s.query(p, mq.LogDir, s.log)
+					status, hung := s.query(p, mq.CTL, "dspmq -m QM1 -o status -x")
 					want := fmt.Sprintf("mqhk collector: no answer within %d seconds\nQMNAME(QM1) STATUS(Aktiv)\n", s.seconds)
 					if err == nil && listErr == nil && queues == german && errors.As(hung, new(*mq.Failed)) && strings.HasPrefix(status, want) {
 						return
@@ -228,49 +230,49 @@ func TestCollectedAnswers(t *testing.T) {
 	}
 }
 
-// A queue manager that does not answer: the log is found by qm.ini, and each
-// question says why it failed.
-func TestCollectedWithoutAnswers(t *testing.T) {
-	s := newStation(t, "QM1")
+// If the queue manager does not respond, the log is found through qm.ini and each query
+// records why it failed.
+func TestShellScriptWithoutRunmqsc(t *testing.T) {
+	s := newFakeHost(t, "QM1")
 	s.must(os.Remove(filepath.Join(s.bin, "runmqsc")))
 	s.must(os.Chmod(filepath.Join(s.data, "qm.ini"), 0o640))
-	p := s.collected("/bin/sh")
+	p := s.collect("/bin/sh")
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QMSTATUS LOG"} {
-		if got, err := s.ask(p, mq.MQSC, text); err == nil || !strings.HasPrefix(got, "mqhk collector: no such command\n") {
+		if got, err := s.query(p, mq.MQSC, text); err == nil || !strings.HasPrefix(got, "mqhk collector: no such command\n") {
 			t.Errorf("%v, %q", err, got)
 		}
 	}
-	if body, err := s.ask(p, mq.LogDir, s.log); err != nil || len(lines(t, body)) != 8 {
+	if body, err := s.query(p, mq.LogDir, s.log); err != nil || len(parseLogDir(t, body)) != 8 {
 		t.Errorf("%v, %s", err, body)
 	}
-	// Then mqs.ini is not there, dspmqinf tells.
+	// Without mqs.ini, dspmqinf supplies the data directory.
 	s.must(os.Remove(s.out))
 	s.must(os.Remove(filepath.Join(s.root, "mqs.ini")))
-	s.command("dspmqinf", "printf 'QueueManager:\\n   Name=QM1\\n   Directory=QM1\\n   Prefix=/var/mqm\\n   DataPath=%s\\n' \""+s.data+"\"\n")
-	p = s.collected("/bin/sh")
-	if got, err := s.ask(p, mq.File, filepath.Join(s.data, "qm.ini")); err != nil {
+	s.fakeCommand("dspmqinf", "printf 'QueueManager:\\n   Name=QM1\\n   Directory=QM1\\n   Prefix=/var/mqm\\n   DataPath=%s\\n' \""+s.data+"\"\n")
+	p = s.collect("/bin/sh")
+	if got, err := s.query(p, mq.File, filepath.Join(s.data, "qm.ini")); err != nil {
 		t.Errorf("%v, %s", err, got)
 	}
 }
 
-// A name with a line end in it could be read as another file's line.
-func TestCollectedNameWithLineEnd(t *testing.T) {
-	s := newStation(t, "QM1")
-	s.file(filepath.Join(s.log, "x\n1/2/3/4/5/6/S0000001.LOG"), "")
-	s.file(filepath.Join(s.log, "x\nS0000001.LOG 1"), "")
-	p := s.collected("/bin/sh")
-	if got, err := s.ask(p, mq.LogDir, s.log); err == nil || !strings.Contains(got, "line end") {
+// A file name with a newline could forge another file's line.
+func TestShellScriptRejectsNewlineInFileName(t *testing.T) {
+	s := newFakeHost(t, "QM1")
+	s.writeFile(filepath.Join(s.log, "x\n1/2/3/4/5/6/S0000001.LOG"), "")
+	s.writeFile(filepath.Join(s.log, "x\nS0000001.LOG 1"), "")
+	p := s.collect("/bin/sh")
+	if got, err := s.query(p, mq.LogDir, s.log); err == nil || !strings.Contains(got, "line end") {
 		t.Errorf("%v, %q", err, got)
 	}
 }
 
-// The output is never written over, and a link is not followed.
-func TestCollectedOutputIsNew(t *testing.T) {
+// The output file is never overwritten, and a symbolic link is not followed.
+func TestShellScriptNeverOverwritesOutput(t *testing.T) {
 	for name, shell := range shells(t) {
-		s := newStation(t, "QM1")
-		s.file(s.out, "mine")
-		if said, err := s.run(shell...); err == nil {
-			t.Errorf("%s: %s", name, said)
+		s := newFakeHost(t, "QM1")
+		s.writeFile(s.out, "mine")
+		if output, err := s.run(shell...); err == nil {
+			t.Errorf("%s: %s", name, output)
 		}
 		if got, err := os.ReadFile(s.out); err != nil || !bytes.Equal(got, []byte("mine")) {
 			t.Errorf("%s: %v, %q", name, err, got)
@@ -278,8 +280,8 @@ func TestCollectedOutputIsNew(t *testing.T) {
 		s.must(os.Remove(s.out))
 		elsewhere := filepath.Join(s.root, "elsewhere")
 		s.must(os.Symlink(elsewhere, s.out))
-		if said, err := s.run(shell...); err == nil {
-			t.Errorf("%s followed a link: %s", name, said)
+		if output, err := s.run(shell...); err == nil {
+			t.Errorf("%s followed a link: %s", name, output)
 		}
 		if _, err := os.Lstat(elsewhere); !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: %v", name, err)
@@ -287,20 +289,134 @@ func TestCollectedOutputIsNew(t *testing.T) {
 	}
 }
 
-// What is kept for root is neither used nor free, so that a file system is as
-// full as df says: 52 per cent here, and not 82.
-func TestCollectedRoom(t *testing.T) {
+// Space reserved for root is neither used nor free, so usage matches df: 52% here, not
+// 82%.
+func TestShellScriptDiskSpace(t *testing.T) {
 	for name, line := range map[string]string{
-		"room that is kept for root": "/dev/vda 264212084 49372500 46128764 52% /",
-		"a name with a blank":        "//nas/the disk 264212084 49372500 46128764 52% /mnt/the log",
+		"space reserved for root": "/dev/vda 264212084 49372500 46128764 52% /",
+		"a name with a blank":     "//nas/the disk 264212084 49372500 46128764 52% /mnt/the log",
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStation(t, "QM1")
-			s.command("df", "printf '%s\\n' 'Filesystem 1024-blocks Used Available Capacity Mounted on' '"+line+"'\n")
-			body, err := s.ask(s.collected("sh"), mq.Space, s.log)
+			s := newFakeHost(t, "QM1")
+			s.fakeCommand("df", "printf '%s\\n' 'Filesystem 1024-blocks Used Available Capacity Mounted on' '"+line+"'\n")
+			body, err := s.query(s.collect("sh"), mq.Space, s.log)
 			if want := "size 97793294336\nfree 47235854336\n"; err != nil || body != want {
 				t.Errorf("%v: %q, want %q", err, body, want)
 			}
 		})
+	}
+}
+
+// Invalid names and paths are rejected; shell metacharacters in valid ones are quoted.
+func TestMultiplatformsOptions(t *testing.T) {
+	for want, o := range map[string]Options{
+		"invalid queue manager name": {QueueManager: "Q'; rm -rf /"},
+		"only valid on IBM i":        {QueueManager: "Q", Library: "QMQ"},
+		"Area/City":                  {QueueManager: "Q", Zone: "Mars/Base"},
+		`output "a.mqt"`:             {QueueManager: "Q", Output: "a.mqt"},
+		`output "/a\nb"`:             {QueueManager: "Q", Output: "/a\nb"},
+		`data root "mqm"`:            {QueueManager: "Q", DataRoot: "mqm"},
+	} {
+		if _, err := Script(mq.Multiplatforms, o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v, want %q", o, err, want)
+		}
+	}
+	got, err := Script(mq.Multiplatforms, Options{QueueManager: "A.B/C", Output: "/x/$(id)'\"`y`"})
+	if err != nil || !strings.Contains(got, `OUT='/x/$(id)'\''"`+"`y`'") || !strings.Contains(got, "QMDIR='A!B&C'") || !strings.Contains(got, "ROOT=/var/mqm\n") {
+		t.Errorf("%v\n%s", err, got)
+	}
+	for _, o := range []Options{{QueueManager: "ORDERS", MQSC: true}, {QueueManager: "ORDERS", DataRoot: "/var/mqm"}} {
+		if _, err := Script(mq.IBMi, o); err == nil {
+			t.Errorf("%+v was accepted on IBM i", o)
+		}
+	}
+}
+
+// The MQSC script has only display commands, each with its transcript header as a
+// comment.
+func TestMQSCScript(t *testing.T) {
+	got, err := Script(mq.Multiplatforms, Options{QueueManager: "QM1", MQSC: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var headers, commands []string
+	for line := range strings.Lines(got) {
+		line = strings.TrimSuffix(line, "\n")
+		if header, ok := strings.CutPrefix(line, "* >>> MQSC QM1: "); ok {
+			headers = append(headers, header)
+		} else if !strings.HasPrefix(line, "*") {
+			commands = append(commands, line)
+			if class, _, err := classify.Classify(mq.MQSC, line); err != nil || class != classify.Display {
+				t.Errorf("%s is %v, %v", line, class, err)
+			}
+		}
+	}
+	if diff := cmp.Diff(headers, commands); diff != "" || len(commands) != len(displayCommands)+1 {
+		t.Errorf("%q\n%s", commands, diff)
+	}
+}
+
+func TestShellScriptGolden(t *testing.T) {
+	got, err := Script(mq.Multiplatforms, Options{QueueManager: "QM1", Zone: "Europe/Berlin"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden(t, "qm1.sh", got)
+}
+
+// The script reports each failed query, and exits with 1 if it collected nothing that a
+// plan can use.
+func TestShellScriptReportsFailures(t *testing.T) {
+	const runmqsc = "runmqsc"
+	for name, test := range map[string]struct {
+		remove []string // relative to the fake host's directory
+		code   int
+		want   []string
+	}{
+		"complete":                {nil, 0, []string{"not answered: MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE\n"}},
+		"files only":              {[]string{"bin/" + runmqsc}, 0, []string{"not answered: MQSC QM1: DISPLAY QMSTATUS ALL\n", "not answered: MQSC QM1: DISPLAY QMSTATUS LOG\n"}},
+		"nothing":                 {[]string{"bin/" + runmqsc, "bin/dspmq", "bin/dspmqinf", "var mqm", "data of q'm", "log $HOME `x`"}, 1, []string{"not answered: FILE QM1: /var/mqm/mqs.ini\n", "not answered: LOGDIR QM1: ", "no data was collected for queue manager QM1"}},
+		"another host":            {[]string{"bin/" + runmqsc, "data of q'm", "log $HOME `x`"}, 1, []string{"no data was collected for queue manager QM1"}},
+		"only qm.ini and the log": {[]string{"bin/" + runmqsc, "bin/dspmq"}, 0, []string{"not answered: CTL QM1: dspmq -m QM1 -o status -x\n"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newFakeHost(t, "QM1")
+			for _, path := range test.remove {
+				s.must(os.RemoveAll(filepath.Join(filepath.Dir(s.bin), path)))
+			}
+			output, err := s.run("/bin/sh")
+			code := 0
+			if exitErr := new(exec.ExitError); errors.As(err, &exitErr) {
+				code = exitErr.ExitCode()
+			}
+			if code != test.code {
+				t.Errorf("exit status %d: %s", code, output)
+			}
+			for _, want := range test.want {
+				if !strings.Contains(output, want) {
+					t.Errorf("missing %q in:\n%s", want, output)
+				}
+			}
+			if _, err := transcript.Open(s.out); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// The script's instructions match docs/transcript.md.
+func TestShellScriptMatchesDocs(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "transcript.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	script, err := Script("multiplatforms", Options{QueueManager: "QM1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range []string{". /opt/mqm/bin/setmqenv -m QM1", "sh qm1.sh"} {
+		if !strings.Contains(string(page), "\n"+line+"\n") || !strings.Contains(script, "#     "+line) {
+			t.Errorf("%q is not in both", line)
+		}
 	}
 }

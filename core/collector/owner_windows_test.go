@@ -2,4 +2,4 @@ package collector
 
 import "io/fs"
 
-func ids(fs.FileInfo) (user, group string) { return "", "" }
+func ownerIDs(fs.FileInfo) (user, group string) { return "", "" }

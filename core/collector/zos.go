@@ -11,66 +11,66 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// zosTemplate is the job around the questions: JCL that needs nothing but
-// IEBGENER, BPXBATCH, IDCAMS and the utilities of IBM MQ.
+// zosTemplate is the z/OS job. It needs only IEBGENER, BPXBATCH, IDCAMS and the IBM MQ
+// utilities.
 //
 //go:embed zos.jcl.tmpl
 var zosTemplate string
 
 const (
-	// jclWidth is how far a line goes: JCL reads 71 columns, CSQUTIL and IDCAMS 72.
+	// jclWidth is the maximum line length. JCL reads 71 columns, CSQUTIL and IDCAMS 72.
 	jclWidth = 71
-	// mostSteps is how many steps a job gets; JCL takes 255.
-	mostSteps = 250
-	// longestOutput is the longest path that the statement SET OUT='...' holds.
-	longestOutput = jclWidth - len("// SET OUT=''")
-	// aheadSteps are those in front of the questions: the file, the clock.
-	aheadSteps = 2
-	// stepsEach are those of a question: its header, the program that answers.
-	stepsEach = 2
+	// maxSteps limits the steps per job. JCL allows 255.
+	maxSteps = 250
+	// maxOutputLength is the longest path that fits in SET OUT='...'.
+	maxOutputLength = jclWidth - len("// SET OUT=''")
+	// setupSteps create the file and record the time.
+	setupSteps = 2
+	// stepsPerQuery write the header and the response.
+	stepsPerQuery = 2
 )
 
-// question is one block of the transcript.
-type question struct {
-	Header string   // without the mark
-	About  string   // why it is asked; empty: as the one before
-	Proc   string   // the procedure that asks: ASK (CSQUTIL), CAT (IDCAMS), MAP (CSQJU004), COPY
-	With   string   // what the procedure is given on its EXEC statement
-	Input  []string // statements
-	DD     string   // of the program, which reads them
+// jobQuery describes one transcript block that the job writes.
+type jobQuery struct {
+	Header string   // without the prefix
+	About  string   // comment in the job; empty continues the previous section
+	Proc   string   // JCL procedure: ASK (CSQUTIL), CAT (IDCAMS), MAP (CSQJU004) or COPY
+	Params string   // parameters of the EXEC statement
+	Input  []string // input statements
+	DD     string   // DD name for Input
 	Number int      // from 1
 }
 
-// Step names the step that calls the procedure.
-func (q question) Step() string { return fmt.Sprintf("Q%04d", q.Number) }
+// Step returns the name of the step that calls the procedure.
+func (q jobQuery) Step() string { return fmt.Sprintf("Q%04d", q.Number) }
 
-// asked gives a header: the language, who is asked, and what.
-func asked(language mq.Language, name, text string) string {
+// blockHeader formats a transcript header without the prefix.
+func blockHeader(language mq.Language, name, text string) string {
 	return strings.TrimSuffix(mq.Question{Language: language, QueueManager: name, Text: text}.String(), ": ")
 }
 
-// command is a question to the queue managers. CSQUTIL reads it from CMDS.
-func (g Group) command(text, about string) question {
-	return question{Header: asked(mq.MQSC, g.Name, text), About: about, Proc: "ASK", Input: []string{text}, DD: "CMDS"}
+// command returns an MQSC query, which CSQUTIL reads from DD CMDS.
+func (g Group) command(text, about string) jobQuery {
+	return jobQuery{Header: blockHeader(mq.MQSC, g.Name, text), About: about, Proc: "ASK", Input: []string{text}, DD: "CMDS"}
 }
 
-// everywhere sends a command to all members that are active.
-const everywhere = " CMDSCOPE(*)"
+// allMembers routes a command to all active members.
+const allMembers = " CMDSCOPE(*)"
 
-// questions lists what is asked, in order: what changes soonest first.
-func (g Group) questions() []question {
-	list := []question{
-		g.command("DISPLAY GROUP", "Who belongs to the group. Any member that runs answers for all."),
+// queries returns the job's queries, most volatile data first.
+func (g Group) queries() []jobQuery {
+	list := []jobQuery{
+		g.command("DISPLAY GROUP", "Group members. Any active member responds for the whole group."),
 		g.command("DISPLAY CFSTRUCT(*) ALL", "The structures: definitions, states, backups, connections."),
 		g.command("DISPLAY CFSTATUS(*) TYPE(SUMMARY)", ""),
 		g.command("DISPLAY CFSTATUS(*) TYPE(BACKUP)", ""),
 		g.command("DISPLAY CFSTATUS(*) TYPE(CONNECT)", ""),
 		g.command("DISPLAY CFSTATUS(*) TYPE(SMDS)", ""),
-		g.command("DISPLAY USAGE TYPE(DATASET)"+everywhere, "From where on each member needs its log, and how the log stands."),
-		g.command("DISPLAY LOG"+everywhere, ""),
-		g.command("DISPLAY ARCHIVE"+everywhere, ""),
-		g.command("DISPLAY SYSTEM"+everywhere, ""),
-		g.command("DISPLAY USAGE TYPE(SMDS)"+everywhere, "How full the shared message data sets are."),
+		g.command("DISPLAY USAGE TYPE(DATASET)"+allMembers, "Each member's required log range and log status."),
+		g.command("DISPLAY LOG"+allMembers, ""),
+		g.command("DISPLAY ARCHIVE"+allMembers, ""),
+		g.command("DISPLAY SYSTEM"+allMembers, ""),
+		g.command("DISPLAY USAGE TYPE(SMDS)"+allMembers, "Usage of the shared message data sets."),
 	}
 	if g.Backup != "" {
 		list = append(list, g.applications())
@@ -78,95 +78,94 @@ func (g Group) questions() []question {
 	for i, name := range g.Structures {
 		about := ""
 		if i == 0 {
-			about = "The shared message data sets of each structure; who has them open."
+			about = "Each structure's shared message data sets and their connections."
 		}
-		list = append(list, g.command("DISPLAY SMDS(*) CFSTRUCT("+name+") ALL", about), g.command("DISPLAY SMDSCONN(*) CFSTRUCT("+name+")"+everywhere, ""))
+		list = append(list, g.command("DISPLAY SMDS(*) CFSTRUCT("+name+") ALL", about), g.command("DISPLAY SMDSCONN(*) CFSTRUCT("+name+")"+allMembers, ""))
 	}
-	list = append(list, g.inventories()...)
-	list = append(list, g.catalog()...)
-	list = append(list, g.saved()...)
+	list = append(list, g.bsdsQueries()...)
+	list = append(list, g.catalogQueries()...)
+	list = append(list, g.copyQueries()...)
 	for i := range list {
 		list[i].Number = i + 1
 	}
 	return list
 }
 
-// applications asks who is connected to the member that takes the backups. The
-// command is longer than a header holds, which names its verb and object alone.
-func (g Group) applications() question {
-	q := g.command(zos.UserConnections, "Who uses the member that takes the backups of structures.")
-	q.Header = asked(mq.MQSC, g.Name, "DISPLAY CONN")
-	q.Input = append(folded([]string{zos.UserConnections}, jclWidth-len(" +")), "  CMDSCOPE("+g.Backup+")")
+// applications queries the connections to the backup member. The command is too long for
+// a header, which therefore has only its verb and object.
+func (g Group) applications() jobQuery {
+	q := g.command(zos.UserConnections, "Applications connected to the member that backs up structures.")
+	q.Header = blockHeader(mq.MQSC, g.Name, "DISPLAY CONN")
+	q.Input = append(wrap([]string{zos.UserConnections}, jclWidth-len(" +")), "  CMDSCOPE("+g.Backup+")")
 	for i := range q.Input[:len(q.Input)-1] {
 		q.Input[i] += " +"
 	}
 	return q
 }
 
-// inventories asks for the print of each member's BSDS.
-func (g Group) inventories() []question {
-	var list []question
+// bsdsQueries prints each member's BSDS.
+func (g Group) bsdsQueries() []jobQuery {
+	var list []jobQuery
 	for _, member := range g.Members {
 		if name := g.BSDS[member]; name != "" {
-			list = append(list, question{Header: asked(mq.Job, member, "CSQJU004"), Proc: "MAP", With: ",BSDS=" + name})
+			list = append(list, jobQuery{Header: blockHeader(mq.Job, member, "CSQJU004"), Proc: "MAP", Params: ",BSDS=" + name})
 		}
 	}
-	return about(list, "The inventory of logs of each member.")
+	return withComment(list, "Each member's log inventory.")
 }
 
-// catalog asks for the shared message data sets and for the archives of each
-// member. The first block answers every form of the question: its names are more
-// than a header holds.
-func (g Group) catalog() []question {
-	var list []question
+// catalogQueries lists the shared message data sets and each member's archive logs. The
+// data set names do not fit in a header, so the first block matches every LISTCAT.
+func (g Group) catalogQueries() []jobQuery {
+	var list []jobQuery
 	if len(g.DataSets) > 0 {
-		list = append(list, question{Header: asked(mq.IDCAMS, g.Name, "LISTCAT"), Proc: "CAT", Input: listEntries(g.DataSets), DD: "SYSIN"})
+		list = append(list, jobQuery{Header: blockHeader(mq.IDCAMS, g.Name, "LISTCAT"), Proc: "CAT", Input: listEntries(g.DataSets), DD: "SYSIN"})
 	}
 	for _, member := range g.Members {
 		for _, prefix := range g.Archives[member] {
 			text := "LISTCAT LEVEL(" + prefix + ") ALL"
-			list = append(list, question{Header: asked(mq.IDCAMS, member, text), Proc: "CAT", Input: []string{" " + text}, DD: "SYSIN"})
+			list = append(list, jobQuery{Header: blockHeader(mq.IDCAMS, member, text), Proc: "CAT", Input: []string{" " + text}, DD: "SYSIN"})
 		}
 	}
-	return about(list, "The catalog: shared message data sets, archive logs.")
+	return withComment(list, "The catalog: shared message data sets, archive logs.")
 }
 
-// saved copies what jobs of the site saved: rows of backups, logs of the console.
-func (g Group) saved() []question {
-	var list []question
+// copyQueries copies the data sets that the site prepared: Db2 backup rows and system
+// logs.
+func (g Group) copyQueries() []jobQuery {
+	var list []jobQuery
 	if g.Repository != "" {
-		list = append(list, question{Header: asked(mq.DB2, g.Name, zos.BackupTable), Proc: "COPY", With: ",FROM=" + g.Repository})
+		list = append(list, jobQuery{Header: blockHeader(mq.DB2, g.Name, zos.BackupTable), Proc: "COPY", Params: ",FROM=" + g.Repository})
 	}
 	for _, member := range g.Members {
 		if name := g.Syslog[member]; name != "" {
-			list = append(list, question{Header: asked(mq.Syslog, member, ""), Proc: "COPY", With: ",FROM=" + name})
+			list = append(list, jobQuery{Header: blockHeader(mq.Syslog, member, ""), Proc: "COPY", Params: ",FROM=" + name})
 		}
 	}
-	return about(list, "What jobs of the site saved: Db2 rows, logs of the console.")
+	return withComment(list, "Data sets prepared by the site: Db2 rows and system logs.")
 }
 
-// about says of the first of some questions why they are asked.
-func about(list []question, text string) []question {
+// withComment sets the comment of the first query in list.
+func withComment(list []jobQuery, text string) []jobQuery {
 	if len(list) > 0 {
 		list[0].About = text
 	}
 	return list
 }
 
-// mostEntries is how many names one LISTCAT gets, one a line: its command has at
-// most 32 KB.
-const mostEntries = 100
+// maxEntries limits the names per LISTCAT, since a command may have at most 32 KB.
+const maxEntries = 100
 
-// listEntries writes LISTCAT for data sets by name, as access method services
-// reads it: within columns 2 to 72, with - where a command goes on.
+// listEntries formats LISTCAT ENTRIES commands for IDCAMS: in columns 2 to 72, with "-"
+// for continuation.
 func listEntries(names []string) []string {
 	var lines []string
 	for i, name := range names {
 		before, after := "   '", "' -"
-		if i%mostEntries == 0 {
+		if i%maxEntries == 0 {
 			lines = append(lines, " LISTCAT ENTRIES( -")
 		}
-		if i%mostEntries == mostEntries-1 || i == len(names)-1 {
+		if i%maxEntries == maxEntries-1 || i == len(names)-1 {
 			after = "') ALL"
 		}
 		lines = append(lines, before+name+after)
@@ -174,30 +173,30 @@ func listEntries(names []string) []string {
 	return lines
 }
 
-// part is a job: as many questions as it has steps for.
-type part struct {
-	Number    int // from 1
-	Questions []question
+// job is one JCL job with as many queries as fit.
+type job struct {
+	Number  int // from 1
+	Queries []jobQuery
 }
 
-// parts distributes the questions over jobs.
-func parts(list []question) []part {
-	const each = (mostSteps - aheadSteps) / stepsEach
-	var all []part
+// splitJobs distributes the queries over jobs.
+func splitJobs(list []jobQuery) []job {
+	const perJob = (maxSteps - setupSteps) / stepsPerQuery
+	var all []job
 	for len(list) > 0 {
-		n := min(len(list), each)
-		all = append(all, part{len(all) + 1, list[:n]})
+		n := min(len(list), perJob)
+		all = append(all, job{len(all) + 1, list[:n]})
 		list = list[n:]
 	}
 	return all
 }
 
-// Uses tells whether some question of the job is asked by a procedure.
-func (p part) Uses(proc string) bool {
-	return slices.ContainsFunc(p.Questions, func(q question) bool { return q.Proc == proc })
+// Uses reports whether the job calls the procedure.
+func (j job) Uses(proc string) bool {
+	return slices.ContainsFunc(j.Queries, func(q jobQuery) bool { return q.Proc == proc })
 }
 
-// zosJobs gives the job, or the jobs, of a group.
+// zosJobs returns the JCL for a group, as one or more jobs.
 func zosJobs(o Options) (string, error) {
 	t, err := template.New("zos").Parse(zosTemplate)
 	if err != nil {
@@ -208,11 +207,58 @@ func zosJobs(o Options) (string, error) {
 		Options
 		Group
 		JobName string
-		Parts   []part
-		Unasked []string
-	}{o, o.Group, "MQHK" + o.Group.Name, parts(o.Group.questions()), o.Group.unasked()})
+		Jobs    []job
+		Omitted []string
+	}{o, o.Group, "MQHK" + o.Group.Name, splitJobs(o.Group.queries()), o.Group.omissions()})
 	if err != nil {
 		return "", fmt.Errorf("collector for zos: %w", err)
 	}
 	return out.String(), nil
+}
+
+// omissions returns comment lines that list the data the job does not collect.
+func (g Group) omissions() []string {
+	const width = jclWidth - len("//*   ")
+	sentences := []string{"D XCF,STR: no standard program prints a console display. Plans do not require it."}
+	if g.Repository == "" {
+		sentences = append(sentences, "the Db2 table CSQ.ADMIN_B_STRBACKUP: without it a plan cannot "+
+			"confirm that RECOVER CFSTRUCT would work. See docs/zos.md.")
+	}
+	if len(g.Members) == 0 {
+		sentences = append(sentences, "data that requires member, structure and data set names: mqhk collector "+
+			"zos --transcript generates a second job from this job's output.")
+		return wrap(sentences, width)
+	}
+	noteMissing := func(item string, has func(member string) bool) {
+		if without := slices.DeleteFunc(slices.Clone(g.Members), has); len(without) > 0 {
+			sentences = append(sentences, item+" of "+strings.Join(without, ", ")+": no name was specified.")
+		}
+	}
+	noteMissing("the BSDS", func(member string) bool { return g.BSDS[member] != "" })
+	noteMissing("the archive logs in the catalog", func(member string) bool { return len(g.Archives[member]) > 0 })
+	noteMissing("the system log", func(member string) bool { return g.Syslog[member] != "" })
+	if len(g.Structures) == 0 || len(g.DataSets) == 0 {
+		sentences = append(sentences, "shared message data sets or their extents: no names were specified.")
+	}
+	return wrap(sentences, width)
+}
+
+// wrap word-wraps sentences, indenting continuation lines.
+func wrap(sentences []string, width int) []string {
+	var lines []string
+	for _, sentence := range sentences {
+		line := ""
+		for i, word := range strings.Fields(sentence) {
+			switch {
+			case i == 0:
+				line = word
+			case len(line)+1+len(word) > width:
+				lines, line = append(lines, line), "  "+word
+			default:
+				line += " " + word
+			}
+		}
+		lines = append(lines, line)
+	}
+	return lines
 }

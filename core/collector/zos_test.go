@@ -12,10 +12,11 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/collector/jobtest"
 	"github.com/mqhk/mqhk/core/mq"
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// sharing is a group with every name that a job takes.
-func sharing() Options {
+// groupOptions returns options with every field of Group set.
+func groupOptions() Options {
 	return Options{
 		Zone: "Europe/Berlin", Output: "/u/mqadm/qsg1.mqt",
 		Group: Group{
@@ -28,7 +29,7 @@ func sharing() Options {
 	}
 }
 
-func jcl(t *testing.T, o Options) string {
+func mustJCL(t *testing.T, o Options) string {
 	t.Helper()
 	got, err := Script(mq.ZOS, o)
 	if err != nil {
@@ -38,21 +39,21 @@ func jcl(t *testing.T, o Options) string {
 }
 
 func TestJobGolden(t *testing.T) {
-	golden(t, "qsg1.jcl", jcl(t, sharing()))
-	golden(t, "qsg1first.jcl", jcl(t, Options{Zone: "Europe/Berlin", Output: "/u/mqadm/first.mqt", QueueManager: "QMA1", Group: Group{Name: "QSG1"}}))
+	golden(t, "qsg1.jcl", mustJCL(t, groupOptions()))
+	golden(t, "qsg1first.jcl", mustJCL(t, Options{Zone: "Europe/Berlin", Output: "/u/mqadm/first.mqt", QueueManager: "QMA1", Group: Group{Name: "QSG1"}}))
 }
 
-// What is no name of z/OS, and what could end a statement, is refused, each with
-// what is wrong with it.
+// Invalid names, including any that could end a JCL statement, are rejected with a
+// specific error.
 func TestGroupOptions(t *testing.T) {
-	for want, spoil := range map[string]func(o *Options){
+	for want, modify := range map[string]func(o *Options){
 		`group ""`:                           func(o *Options) { o.Group.Name = "" },
 		`group "QSG12"`:                      func(o *Options) { o.Group.Name = "QSG12" },
 		`group "qsg1"`:                       func(o *Options) { o.Group.Name = "qsg1" },
 		`group "Q'1"`:                        func(o *Options) { o.Group.Name = "Q'1" },
 		`queue manager "Q,1"`:                func(o *Options) { o.QueueManager = "Q,1" },
 		"the zone is missing":                func(o *Options) { o.Zone = "" },
-		"no Area/City":                       func(o *Options) { o.Zone = "Mars/Base" },
+		"must be Area/City":                  func(o *Options) { o.Zone = "Mars/Base" },
 		"the output is missing":              func(o *Options) { o.Output = "" },
 		`output "qsg1.mqt"`:                  func(o *Options) { o.Output = "qsg1.mqt" },
 		`output "/u/a'b"`:                    func(o *Options) { o.Output = "/u/a'b" },
@@ -69,13 +70,13 @@ func TestGroupOptions(t *testing.T) {
 		`system log "MQP.\n//X"`:             func(o *Options) { o.Group.Syslog["QMA1"] = "MQP.\n//X" },
 		`prefix "MQP.ABCDEFGHI" of the arch`: func(o *Options) { o.Group.Archives["QMA1"] = []string{"MQP.ABCDEFGHI"} },
 		"at most 35 characters":              func(o *Options) { o.Group.Archives["QMA1"] = []string{"A2345678.A2345678.A2345678.A2345678"} },
-		"QMA9 is no member":                  func(o *Options) { o.Group.BSDS["QMA9"] = "A.B" },
+		"QMA9 is not a listed member":        func(o *Options) { o.Group.BSDS["QMA9"] = "A.B" },
 		`libraries "MQ HLQ"`:                 func(o *Options) { o.Group.Libraries = "MQ HLQ" },
 		`repository "A B"`:                   func(o *Options) { o.Group.Repository = "A B" },
 		"for other platforms":                func(o *Options) { o.Library = "QMQM" },
 	} {
-		o := sharing()
-		spoil(&o)
+		o := groupOptions()
+		modify(&o)
 		if want == "at most 35 characters" {
 			o.Group.Archives["QMA1"][0] += "X"
 		}
@@ -85,22 +86,22 @@ func TestGroupOptions(t *testing.T) {
 	}
 	for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms} {
 		if _, err := Script(platform, Options{QueueManager: "ORDERS", Group: Group{Name: "QSG1"}}); err == nil {
-			t.Errorf("a group was taken on %s", platform)
+			t.Errorf("a group was accepted on %s", platform)
 		}
 	}
 }
 
-// largest is the largest group that there is, each name as long as it may be.
-func largest() Options {
+// largestGroup returns the largest possible group, with names of maximum length.
+func largestGroup() Options {
 	const members, structures = 32, 63
 	o := Options{Zone: "America/Argentina/ComodRivadavia", Output: "/" + strings.Repeat("a", 57), Group: Group{Name: "QSG1", Libraries: strings.Repeat("A2345678.", 3) + "A2345678"}}
 	for i := range members {
 		name := fmt.Sprintf("Q%03d", i)
 		o.Group.Members = append(o.Group.Members, name)
 		long := strings.Repeat("A2345678.", 3)
-		o.Group.BSDS = with(o.Group.BSDS, name, long+name+"1234.A2345678")
-		o.Group.Archives = with(o.Group.Archives, name, []string{long + name + "ARC1", long + name + "ARC2"})
-		o.Group.Syslog = with(o.Group.Syslog, name, long+name+"1234.LOG45678")
+		o.Group.BSDS = setEntry(o.Group.BSDS, name, long+name+"1234.A2345678")
+		o.Group.Archives = setEntry(o.Group.Archives, name, []string{long + name + "ARC1", long + name + "ARC2"})
+		o.Group.Syslog = setEntry(o.Group.Syslog, name, long+name+"1234.LOG45678")
 	}
 	for i := range structures {
 		name := fmt.Sprintf("APPLICATIO%02d", i)
@@ -112,9 +113,9 @@ func largest() Options {
 	return o
 }
 
-// The largest group takes several jobs, each of which JCL takes.
+// The largest group needs several jobs, each within JCL's limits.
 func TestLargestJob(t *testing.T) {
-	got := jcl(t, largest())
+	got := mustJCL(t, largestGroup())
 	programs, err := jobtest.Programs(got)
 	if err != nil {
 		t.Fatal(err)
@@ -124,16 +125,16 @@ func TestLargestJob(t *testing.T) {
 		t.Errorf("%d steps in %d jobs, want %d", len(programs), jobs, want)
 	}
 	if !strings.Contains(got, "in this order") || !strings.Contains(got, "job 3 of 3") {
-		t.Error("the jobs do not say that they are several")
+		t.Error("the comments do not mention that there are several jobs")
 	}
 }
 
-// Every command of a job is a display, every program one of those that only read,
-// and the only data set that is written is the file, which is made anew.
+// Every command is a display, every program is read-only, and only the new output file is
+// written.
 func TestJobOnlyReads(t *testing.T) {
-	for _, o := range []Options{sharing(), largest()} {
+	for _, o := range []Options{groupOptions(), largestGroup()} {
 		var headers []string
-		for _, q := range o.Group.questions() {
+		for _, q := range o.Group.queries() {
 			headers = append(headers, q.Header)
 			language := map[string]mq.Language{"ASK": mq.MQSC, "CAT": mq.IDCAMS, "MAP": mq.Job, "COPY": mq.DB2}[q.Proc]
 			text := strings.Join(q.Input, "\n")
@@ -146,10 +147,10 @@ func TestJobOnlyReads(t *testing.T) {
 				}
 			}
 		}
-		if slices.Sort(headers); len(slices.Compact(headers)) != len(o.Group.questions()) {
-			t.Error("a question is asked twice")
+		if slices.Sort(headers); len(slices.Compact(headers)) != len(o.Group.queries()) {
+			t.Error("duplicate query")
 		}
-		got := jcl(t, o)
+		got := mustJCL(t, o)
 		programs, err := jobtest.Programs(got)
 		if err != nil {
 			t.Fatal(err)
@@ -159,27 +160,26 @@ func TestJobOnlyReads(t *testing.T) {
 		}
 		for line := range strings.Lines(got) {
 			if strings.Contains(line, "DSN=") && !strings.Contains(line, "DISP=SHR") {
-				t.Errorf("a data set is not only read: %s", line)
+				t.Errorf("data set is not opened with DISP=SHR: %s", line)
 			}
 		}
 		if strings.Count(got, "PATHOPTS=(OWRONLY,OCREAT,OEXCL)") != 1 || strings.Count(got, "PATHOPTS=") != 1+strings.Count(got, "PATHOPTS=(OWRONLY,OAPPEND)") {
-			t.Error("the file is opened otherwise than to be made anew, or to go on")
+			t.Error("the output must be created exclusively once, and then only appended to")
 		}
 	}
 }
 
-// Whatever names are given, they are refused, or stand in the job as they are:
-// no name adds a step or a statement.
-func TestNoNameBreaksOut(t *testing.T) {
-	odd := rapid.StringOfN(rapid.SampledFrom([]rune("AQ1@#$.-'(),*&/= \n<>%\x00ä_a")), 0, 50, -1)
-	name := rapid.OneOf(odd, rapid.StringMatching(`[A-Z][A-Z0-9@#$]{0,3}`), rapid.StringMatching(`[A-Z][A-Z0-9]{0,7}(\.[A-Z][A-Z0-9-]{0,7}){0,4}`))
+// Any name is either rejected or embedded safely: none adds a step or statement.
+func TestNamesCannotInjectJCL(t *testing.T) {
+	hostile := rapid.StringOfN(rapid.SampledFrom([]rune("AQ1@#$.-'(),*&/= \n<>%\x00ä_a")), 0, 50, -1)
+	name := rapid.OneOf(hostile, rapid.StringMatching(`[A-Z][A-Z0-9@#$]{0,3}`), rapid.StringMatching(`[A-Z][A-Z0-9]{0,7}(\.[A-Z][A-Z0-9-]{0,7}){0,4}`))
 	rapid.Check(t, func(t *rapid.T) {
-		o := Options{Zone: "UTC", Output: rapid.OneOf(odd, rapid.Just("/u/a")).Draw(t, "output"), QueueManager: rapid.OneOf(name, rapid.Just("")).Draw(t, "queue manager")}
+		o := Options{Zone: "UTC", Output: rapid.OneOf(hostile, rapid.Just("/u/a")).Draw(t, "output"), QueueManager: rapid.OneOf(name, rapid.Just("")).Draw(t, "queue manager")}
 		o.Group = Group{Name: name.Draw(t, "group"), Members: rapid.SliceOfN(name, 0, 3).Draw(t, "members"), Structures: rapid.SliceOfN(name, 0, 3).Draw(t, "structures"),
 			DataSets: rapid.SliceOfN(name, 0, 3).Draw(t, "data sets"), Libraries: rapid.OneOf(name, rapid.Just("")).Draw(t, "libraries")}
 		for _, member := range o.Group.Members {
-			o.Group.BSDS = with(o.Group.BSDS, member, name.Draw(t, "bsds"))
-			o.Group.Archives = with(o.Group.Archives, member, []string{name.Draw(t, "prefix")})
+			o.Group.BSDS = setEntry(o.Group.BSDS, member, name.Draw(t, "bsds"))
+			o.Group.Archives = setEntry(o.Group.Archives, member, []string{name.Draw(t, "prefix")})
 		}
 		got, err := Script(mq.ZOS, o)
 		if err != nil {
@@ -189,8 +189,8 @@ func TestNoNameBreaksOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		checked, _ := o.onGroup()
-		if want := 2*len(checked.Group.questions()) + 2; len(programs) != want {
+		checked, _ := o.forZOS()
+		if want := 2*len(checked.Group.queries()) + 2; len(programs) != want {
 			t.Fatalf("%d steps, want %d", len(programs), want)
 		}
 	})
@@ -205,7 +205,7 @@ func TestByMember(t *testing.T) {
 	}
 	for _, text := range []string{"MQP.ARC1", "MQP.*.*", ""} {
 		if _, err := ByMember(members, []string{text}); err == nil {
-			t.Errorf("%q was taken", text)
+			t.Errorf("%q was accepted", text)
 		}
 	}
 }

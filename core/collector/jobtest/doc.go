@@ -1,8 +1,6 @@
-// Package jobtest carries out the jobs of mqhk's collector for z/OS in tests, as
-// far as they go: it reads their JCL as strictly as a system does, knows the few
-// programs that they start, and has these print what a queue-sharing group
-// answers, with the frame of CSQUTIL, pages, control characters of a printer, and
-// blanks up to the length of a record.
+// Package jobtest runs the z/OS collector's jobs in tests. It parses their JCL strictly
+// and fakes the few programs that they call, printing a queue-sharing group's responses
+// with CSQUTIL's messages, page headings, carriage control characters and record padding.
 //
-// It is no emulator: no job was ever submitted to a real system.
+// It is not an emulator, and has not been checked against a real system.
 package jobtest

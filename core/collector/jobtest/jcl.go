@@ -10,30 +10,30 @@ import (
 const (
 	lastColumn = 71
 	recordSize = 80
-	mostSteps  = 255
+	maxSteps   = 255
 )
 
-// job is a job that was read.
+// job is a parsed job.
 type job struct {
 	name  string
 	steps []step
 }
 
-// step is the call of a program.
+// step is one EXEC PGM statement with its DD statements.
 type step struct {
 	name, program, parm string
-	even                bool // it runs when one before it abended
+	runsAfterAbend      bool // COND=EVEN
 	dds                 []dd
 }
 
-// dd is a data set of a step: in the job itself, by name, or in z/OS UNIX.
+// dd is a DD statement for in-stream data, a data set or a z/OS UNIX file.
 type dd struct {
 	name    string
 	params  map[string]string
-	records []string // of the job itself
+	records []string // in-stream data
 }
 
-// dd gives a data set by its name.
+// dd returns the DD statement with the given name.
 func (s step) dd(name string) (dd, bool) {
 	for _, d := range s.dds {
 		if d.name == name {
@@ -43,9 +43,9 @@ func (s step) dd(name string) (dd, bool) {
 	return dd{}, false
 }
 
-// line is a statement, its continuations joined, with the data behind it.
-type line struct {
-	number           int
+// statement is a JCL statement with its continuation lines and in-stream data.
+type statement struct {
+	line             int
 	name, kind, text string
 	records          []string
 }
@@ -58,9 +58,9 @@ var (
 	paramForm     = regexp.MustCompile(`^([A-Z]+)=('[^']*'|\([^()]*\)|[^',()]*)(?:,|$)`)
 )
 
-// statements parts a job's text, with the data in it.
-func statements(text string) ([]line, error) {
-	var all []line
+// parseStatements splits JCL into statements.
+func parseStatements(text string) ([]statement, error) {
+	var all []statement
 	rows := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
 	for i := 0; i < len(rows); i++ {
 		row := rows[i]
@@ -72,15 +72,15 @@ func statements(text string) ([]line, error) {
 		}
 		parts := statementForm.FindStringSubmatch(row)
 		if parts == nil {
-			return nil, fmt.Errorf("line %d is no statement: %q", i+1, row)
+			return nil, fmt.Errorf("line %d is not a JCL statement: %q", i+1, row)
 		}
-		found := line{number: i + 1, name: parts[1], kind: parts[2], text: parts[3]}
+		found := statement{line: i + 1, name: parts[1], kind: parts[2], text: parts[3]}
 		for strings.HasSuffix(found.text, ",") && i+1 < len(rows) {
 			i++
 			rest, ok := strings.CutPrefix(rows[i], "// ")
 			indent := len(rows[i]) - len(strings.TrimLeft(rest, " "))
 			if !ok || indent > 15 || len(rows[i]) > lastColumn {
-				return nil, fmt.Errorf("line %d does not go on with line %d", i+1, i)
+				return nil, fmt.Errorf("line %d is not a valid continuation of line %d", i+1, i)
 			}
 			found.text += strings.TrimLeft(rest, " ")
 		}
@@ -92,7 +92,7 @@ func statements(text string) ([]line, error) {
 				found.records = append(found.records, rows[i])
 			}
 			if i == len(rows) || rows[i] != "/*" {
-				return nil, fmt.Errorf("the data of line %d has no end", found.number)
+				return nil, fmt.Errorf("unterminated in-stream data after line %d", found.line)
 			}
 		}
 		all = append(all, found)
@@ -100,17 +100,17 @@ func statements(text string) ([]line, error) {
 	return all, nil
 }
 
-// reader puts the statements of a job together.
+// reader assembles statements into a job.
 type reader struct {
-	job     job
-	symbols map[string]string
-	procs   map[string][]line // with the PROC statement
-	within  string            // the procedure that is read
+	job         job
+	symbols     map[string]string
+	procs       map[string][]statement // including the PROC statement
+	currentProc string                 // the procedure being read
 }
 
-// readJobs reads what a person would submit: one job, or several.
+// readJobs parses one or more jobs.
 func readJobs(text string) ([]job, error) {
-	lines, err := statements(text)
+	lines, err := parseStatements(text)
 	if err != nil {
 		return nil, err
 	}
@@ -119,35 +119,35 @@ func readJobs(text string) ([]job, error) {
 	for _, l := range lines {
 		if l.kind == "JOB" {
 			if !nameForm.MatchString(l.name) {
-				return nil, fmt.Errorf("line %d: %q names no job", l.number, l.name)
+				return nil, fmt.Errorf("line %d: invalid job name %q", l.line, l.name)
 			}
 			if r != nil {
 				jobs = append(jobs, r.job)
 			}
-			r = &reader{job: job{name: l.name}, symbols: map[string]string{}, procs: map[string][]line{}}
+			r = &reader{job: job{name: l.name}, symbols: map[string]string{}, procs: map[string][]statement{}}
 			continue
 		}
 		if r == nil {
-			return nil, fmt.Errorf("line %d stands before a JOB statement", l.number)
+			return nil, fmt.Errorf("line %d precedes the JOB statement", l.line)
 		}
 		if err := r.read(l); err != nil {
-			return nil, fmt.Errorf("line %d: %w", l.number, err)
+			return nil, fmt.Errorf("line %d: %w", l.line, err)
 		}
-		if len(r.job.steps) > mostSteps {
-			return nil, fmt.Errorf("job %s has more than %d steps", r.job.name, mostSteps)
+		if len(r.job.steps) > maxSteps {
+			return nil, fmt.Errorf("job %s has more than %d steps", r.job.name, maxSteps)
 		}
 	}
 	return append(jobs, r.job), nil
 }
 
-func (r *reader) read(l line) error {
+func (r *reader) read(l statement) error {
 	switch {
 	case l.kind == "PROC":
-		r.within, r.procs[l.name] = l.name, []line{l}
+		r.currentProc, r.procs[l.name] = l.name, []statement{l}
 	case l.kind == "PEND":
-		r.within = ""
-	case r.within != "":
-		r.procs[r.within] = append(r.procs[r.within], l)
+		r.currentProc = ""
+	case r.currentProc != "":
+		r.procs[r.currentProc] = append(r.procs[r.currentProc], l)
 	case l.kind == "SET":
 		params, err := r.params(l.text)
 		if err != nil {
@@ -159,25 +159,25 @@ func (r *reader) read(l line) error {
 	case l.kind == "EXEC":
 		return r.exec(l)
 	default:
-		return r.data(l)
+		return r.addDD(l)
 	}
 	return nil
 }
 
-// exec begins a step, or those of a procedure.
-func (r *reader) exec(l line) error {
+// exec adds a step, or all steps of a procedure.
+func (r *reader) exec(l statement) error {
 	if !nameForm.MatchString(l.name) {
-		return fmt.Errorf("%q names no step", l.name)
+		return fmt.Errorf("invalid step name %q", l.name)
 	}
 	first, rest, _ := strings.Cut(l.text, ",")
 	if strings.HasPrefix(l.text, "PGM=") {
 		params, err := r.params(l.text)
-		r.job.steps = append(r.job.steps, step{name: l.name, program: params["PGM"], parm: params["PARM"], even: params["COND"] == "EVEN"})
+		r.job.steps = append(r.job.steps, step{name: l.name, program: params["PGM"], parm: params["PARM"], runsAfterAbend: params["COND"] == "EVEN"})
 		return err
 	}
 	body := r.procs[first]
 	if body == nil {
-		return fmt.Errorf("there is no procedure %s", first)
+		return fmt.Errorf("unknown procedure %s", first)
 	}
 	given, err := r.params(rest)
 	if err != nil {
@@ -202,27 +202,27 @@ func (r *reader) exec(l line) error {
 			if err != nil {
 				return err
 			}
-			r.job.steps = append(r.job.steps, step{name: inner.name, program: params["PGM"], parm: params["PARM"], even: params["COND"] == "EVEN"})
+			r.job.steps = append(r.job.steps, step{name: inner.name, program: params["PGM"], parm: params["PARM"], runsAfterAbend: params["COND"] == "EVEN"})
 			continue
 		}
-		if err := r.data(inner); err != nil {
+		if err := r.addDD(inner); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// data adds a data set to the step that is read, or to the one of its procedure
-// that its name says.
-func (r *reader) data(l line) error {
-	if l.name == "" { // concatenated to the one above
+// addDD adds a DD statement to the current step, or to the procedure step that qualifies
+// its name.
+func (r *reader) addDD(l statement) error {
+	if l.name == "" { // concatenated to the previous DD
 		return nil
 	}
 	if !ddNameForm.MatchString(l.name) {
-		return fmt.Errorf("%q names no data set of a step", l.name)
+		return fmt.Errorf("invalid DD name %q", l.name)
 	}
 	if len(r.job.steps) == 0 {
-		return fmt.Errorf("%s is of no step", l.name)
+		return fmt.Errorf("DD %s precedes the first step", l.name)
 	}
 	text := l.text
 	if strings.HasPrefix(text, "*") {
@@ -245,19 +245,19 @@ func (r *reader) data(l line) error {
 		name = l.name
 	}
 	if at < 0 {
-		return fmt.Errorf("there is no step %s", inner)
+		return fmt.Errorf("unknown step %s", inner)
 	}
 	r.job.steps[at].dds = append(r.job.steps[at].dds, dd{name, params, l.records})
 	return nil
 }
 
-// params reads NAME=value, apart by commas, with symbols in them.
+// params parses comma-separated NAME=value parameters and substitutes symbols.
 func (r *reader) params(text string) (map[string]string, error) {
 	params := map[string]string{}
 	for text != "" {
 		parts := paramForm.FindStringSubmatch(text)
 		if parts == nil {
-			return nil, fmt.Errorf("%q are no parameters", text)
+			return nil, fmt.Errorf("invalid parameters %q", text)
 		}
 		missing := ""
 		params[parts[1]] = symbol.ReplaceAllStringFunc(strings.Trim(parts[2], "'"), func(name string) string {

@@ -13,37 +13,37 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// Failure is what goes wrong in the step that answers a question.
+// Failure is a fault to inject into the step that answers a query.
 type Failure uint8
 
-// The failures.
+// Injectable failures.
 const (
-	Abend        Failure = iota + 1 // it prints nothing, as without its library
-	NotConnected                    // CSQUTIL finds no queue manager
+	Abend        Failure = iota + 1 // no output, as when a library is missing
+	NotConnected                    // CSQUTIL cannot connect
 	Refused                         // the command is not authorized
-	Torn                            // the print breaks off in its middle
+	Torn                            /*rename:Torn:Truncated*/ // the output stops halfway
 )
 
-// Site is a system on which jobs run.
+// Site is a fake z/OS system that runs jobs.
 type Site struct {
-	// Facts are those of its group; what its data sets hold is told by them.
-	Facts zos.Group
-	// Asker answers for the group as its transcript does.
-	Asker mq.Asker
-	// Now is the time of the clock.
+	// Group describes the queue-sharing group and its data sets.
+	Facts/*rename:Facts:Group*/ zos.Group
+	// Querier supplies the group's responses.
+	Asker/*rename:Asker:Querier*/ mq.Asker
+	// Now is the system time.
 	Now time.Time
-	// Fails says which questions fail, by their headers.
+	// Fails maps query headers to injected failures.
 	Fails map[string]Failure
-	// Files are those in z/OS UNIX, by their paths.
+	// Files holds the z/OS UNIX files by path.
 	Files map[string][]byte
-	// Codes are the highest condition codes of the jobs that were submitted.
+	// Codes holds the highest condition code of each submitted job.
 	Codes []int
 }
 
-// ErrAllocation says that a data set could not be had: the job ends with a JCL error.
+// ErrAllocation reports the JCL error for a data set that cannot be allocated.
 var ErrAllocation = errors.New("JCL error: not allocated")
 
-// Submit runs jobs one after the other.
+// Submit runs the jobs in order.
 func (s *Site) Submit(ctx context.Context, jcl string) error {
 	jobs, err := readJobs(jcl)
 	if err != nil {
@@ -55,7 +55,7 @@ func (s *Site) Submit(ctx context.Context, jcl string) error {
 	for _, j := range jobs {
 		r := run{Site: s, ctx: ctx}
 		for _, step := range j.steps {
-			if r.abended && !step.even {
+			if r.abended && !step.runsAfterAbend {
 				continue
 			}
 			if err := r.step(step); err != nil {
@@ -67,8 +67,7 @@ func (s *Site) Submit(ctx context.Context, jcl string) error {
 	return nil
 }
 
-// Programs reads jobs without running them, and gives the programs that they
-// start, in order.
+// Programs returns the programs that the jobs call, in order, without running them.
 func Programs(jcl string) ([]string, error) {
 	jobs, err := readJobs(jcl)
 	var programs []string
@@ -80,23 +79,23 @@ func Programs(jcl string) ([]string, error) {
 	return programs, err
 }
 
-// run is a job that runs.
+// run is the state of a running job.
 type run struct {
 	*Site
 	ctx     context.Context
-	header  string // the last that was written
+	header  string // the last header written
 	code    int
 	abended bool
 }
 
-// step starts a program.
+// step runs one step.
 func (r *run) step(s step) error {
 	programs := map[string]func(step) ([]string, int, error){
-		"IEBGENER": r.copy, "BPXBATCH": r.batch, "CSQUTIL": r.commands, "CSQJU004": r.inventory, "IDCAMS": r.catalog,
+		"IEBGENER": r.iebgener, "BPXBATCH": r.bpxbatch, "CSQUTIL": r.csqutil, "CSQJU004": r.csqju004, "IDCAMS": r.idcams,
 	}
 	program := programs[s.program]
 	if program == nil {
-		return fmt.Errorf("there is no program %s", s.program)
+		return fmt.Errorf("unknown program %s", s.program)
 	}
 	output := map[string]string{"IEBGENER": "SYSUT2", "BPXBATCH": "STDOUT"}[s.program]
 	if output == "" {
@@ -110,8 +109,8 @@ func (r *run) step(s step) error {
 		return err
 	}
 	from, _ := s.dd("SYSUT1")
-	answers := output == "SYSPRINT" || from.params["DSN"] != "" // and no header
-	if r.Fails[r.header] == Abend && answers {
+	writesResponse := output == "SYSPRINT" || from.params["DSN"] != "" // as opposed to a header
+	if r.Fails[r.header] == Abend && writesResponse {
 		r.abended = true
 		return nil
 	}
@@ -119,7 +118,7 @@ func (r *run) step(s step) error {
 	if err != nil {
 		return err
 	}
-	if r.Fails[r.header] == Torn && answers {
+	if r.Fails[r.header] == Torn && writesResponse {
 		lines = lines[:len(lines)/2]
 	}
 	r.code = max(r.code, code)
@@ -131,40 +130,40 @@ func (r *run) step(s step) error {
 	return nil
 }
 
-// open opens a file of z/OS UNIX.
+// open opens a z/OS UNIX file for writing.
 func (r *run) open(to dd) error {
 	path, options := to.params["PATH"], strings.Split(strings.Trim(to.params["PATHOPTS"], "()"), ",")
-	_, there := r.Files[path]
+	_, exists := r.Files[path]
 	switch {
 	case !strings.HasPrefix(path, "/"):
-		return fmt.Errorf("%q is no path", path)
+		return fmt.Errorf("invalid path %q", path)
 	case !slices.Contains(options, "OWRONLY"):
-		return fmt.Errorf("%s is not opened to be written", path)
+		return fmt.Errorf("%s is not opened for writing", path)
 	case slices.Contains(options, "OEXCL") && slices.Contains(options, "OCREAT"):
-		if there {
-			return fmt.Errorf("%s is there already: %w", path, ErrAllocation)
+		if exists {
+			return fmt.Errorf("%s already exists: %w", path, ErrAllocation)
 		}
 		r.Files[path] = nil
-	case !there:
-		return fmt.Errorf("%s is not there: %w", path, ErrAllocation)
+	case !exists:
+		return fmt.Errorf("%s does not exist: %w", path, ErrAllocation)
 	case !slices.Contains(options, "OAPPEND"):
-		return fmt.Errorf("%s would be written over", path)
+		return fmt.Errorf("%s would be overwritten", path)
 	}
 	return nil
 }
 
-// copy is IEBGENER. Its records have one length.
-func (r *run) copy(s step) ([]string, int, error) {
+// iebgener fakes IEBGENER with fixed-length records.
+func (r *run) iebgener(s step) ([]string, int, error) {
 	from, ok := s.dd("SYSUT1")
 	if !ok {
 		return nil, 0, errors.New("SYSUT1 is missing")
 	}
 	if name := from.params["DSN"]; name != "" {
 		language, rest, _ := strings.Cut(r.header, " ")
-		member, question, _ := strings.Cut(rest, ":")
-		answer, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.Language(language), QueueManager: member, Text: strings.TrimSpace(question)})
+		member, query, _ := strings.Cut(rest, ":")
+		response, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.Language(language), QueueManager: member, Text: strings.TrimSpace(query)})
 		var lines []string
-		for line := range strings.Lines(string(answer.Body)) {
+		for line := range strings.Lines(string(response.Body)) {
 			lines = append(lines, fmt.Sprintf("%-*s", printWidth, strings.TrimSuffix(line, "\n")))
 		}
 		return lines, 0, err
@@ -179,15 +178,15 @@ func (r *run) copy(s step) ([]string, int, error) {
 	return lines, 0, nil
 }
 
-// batch is BPXBATCH, which starts date.
-func (r *run) batch(s step) ([]string, int, error) {
+// bpxbatch fakes BPXBATCH, which may only run date.
+func (r *run) bpxbatch(s step) ([]string, int, error) {
 	parm, ok := s.dd("STDPARM")
 	if !ok || len(parm.records) != 1 {
 		return nil, 0, errors.New("STDPARM is not one line")
 	}
 	words := strings.Fields(parm.records[0])
 	if len(words) != 4 || words[0] != "PGM" || words[1] != "/bin/date" || words[2] != "-u" || words[3][0] != '+' {
-		return nil, 0, fmt.Errorf("%q is no call of date", parm.records[0])
+		return nil, 0, fmt.Errorf("%q is not a call of date", parm.records[0])
 	}
 	now := r.Now.UTC()
 	form := strings.NewReplacer("%t", "\t", "%Y", now.Format("2006"), "%m", now.Format("01"), "%d", now.Format("02"),

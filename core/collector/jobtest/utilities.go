@@ -12,13 +12,12 @@ import (
 )
 
 const (
-	printWidth = 125 // of a record of CSQUTIL and CSQJU004
+	printWidth = 125 // record length of CSQUTIL and CSQJU004
 	pageLines  = 60
 )
 
-// paged puts a control character in front of each line, a heading on each page,
-// and blanks behind each line.
-func paged(heading, lines []string) []string {
+// paginate adds carriage control characters, page headings and record padding.
+func paginate(heading, lines []string) []string {
 	var all []string
 	record := func(text string) { all = append(all, fmt.Sprintf("%-*s", printWidth, text)) }
 	for i, line := range lines {
@@ -33,20 +32,20 @@ func paged(heading, lines []string) []string {
 }
 
 var (
-	function = regexp.MustCompile(`^COMMAND DDNAME\(([A-Z]{1,8})\)(?: RESPTIME\([0-9]{1,3}\))?(?: FAILURE\((IGNORE|CONTINUE|STOP)\))?$`)
-	level    = regexp.MustCompile(`^LISTCAT LEVEL\(([^()]+)\) ALL$`)
-	entries  = regexp.MustCompile(`^LISTCAT ENTRIES\((.*)\) ALL$`)
+	commandFunction = regexp.MustCompile(`^COMMAND DDNAME\(([A-Z]{1,8})\)(?: RESPTIME\([0-9]{1,3}\))?(?: FAILURE\((IGNORE|CONTINUE|STOP)\))?$`)
+	listcatLevel    = regexp.MustCompile(`^LISTCAT LEVEL\(([^()]+)\) ALL$`)
+	listcatEntries  = regexp.MustCompile(`^LISTCAT ENTRIES\((.*)\) ALL$`)
 )
 
-// commands is CSQUTIL.
-func (r *run) commands(s step) ([]string, int, error) {
+// csqutil fakes CSQUTIL.
+func (r *run) csqutil(s step) ([]string, int, error) {
 	input, ok := s.dd("SYSIN")
 	if !ok || len(input.records) != 1 {
 		return nil, 0, errors.New("SYSIN is not one statement")
 	}
-	parts := function.FindStringSubmatch(input.records[0])
+	parts := commandFunction.FindStringSubmatch(input.records[0])
 	if parts == nil {
-		return nil, 0, fmt.Errorf("%q is no function of CSQUTIL", input.records[0])
+		return nil, 0, fmt.Errorf("unknown CSQUTIL function %q", input.records[0])
 	}
 	commands, ok := s.dd(parts[1])
 	if !ok {
@@ -59,13 +58,13 @@ func (r *run) commands(s step) ([]string, int, error) {
 	lines := []string{input.records[0], " CSQU127I  Executing COMMAND using input from " + parts[1] + " data set", " CSQU120I  Connecting to " + s.parm}
 	if r.Fails[r.header] == NotConnected {
 		lines = append(lines, " CSQU009E  MQCONN for "+s.parm+" failed. MQCC=2 MQRC=2058", " CSQU147I CSQUTIL Utility terminated, return code=12")
-		return paged(heading, lines), 12, nil
+		return paginate(heading, lines), 12, nil
 	}
 	lines = append(lines, " CSQU121I  Connected to queue manager "+r.Facts.Members[0].Name, " CSQU055I  Target queue manager is "+r.Facts.Members[0].Name)
 	code := 0
 	for _, command := range commands.records {
 		lines = append(lines, command)
-		answer, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.MQSC, QueueManager: r.Facts.Name, Text: command})
+		response, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.MQSC, QueueManager: r.Facts.Name, Text: command})
 		switch {
 		case r.Fails[r.header] == Refused || errors.As(err, new(*mq.NotAnswered)):
 			code = 8
@@ -74,17 +73,17 @@ func (r *run) commands(s step) ([]string, int, error) {
 		case err != nil:
 			return nil, 0, err
 		default:
-			lines = append(lines, strings.Split(strings.TrimSuffix(string(answer.Body), "\n"), "\n")...)
+			lines = append(lines, strings.Split(strings.TrimSuffix(string(response.Body), "\n"), "\n")...)
 		}
 	}
 	lines = append(lines, fmt.Sprintf(" CSQU057I  %d commands read", len(commands.records)), fmt.Sprintf(" CSQU058I  1 commands issued and responses received, %d failed", code/8),
 		" CSQU143I  1 COMMAND statements attempted", fmt.Sprintf(" CSQU144I  %d  statements executed successfully", 1-code/8),
 		fmt.Sprintf(" CSQU148I CSQUTIL Utility completed, return code=%d", code))
-	return paged(heading, lines), code, nil
+	return paginate(heading, lines), code, nil
 }
 
-// inventory is CSQJU004.
-func (r *run) inventory(s step) ([]string, int, error) {
+// csqju004 fakes CSQJU004.
+func (r *run) csqju004(s step) ([]string, int, error) {
 	data, ok := s.dd("SYSUT1")
 	if !ok {
 		return nil, 0, errors.New("SYSUT1 is missing")
@@ -93,9 +92,9 @@ func (r *run) inventory(s step) ([]string, int, error) {
 		if m.BSDS == nil || m.BSDS.DataSet != data.params["DSN"] {
 			continue
 		}
-		answer, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.Job, QueueManager: m.Name, Text: "CSQJU004"})
+		response, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.Job, QueueManager: m.Name, Text: "CSQJU004"})
 		var lines []string
-		for line := range strings.Lines(string(answer.Body)) { // it has its control characters
+		for line := range strings.Lines(string(response.Body)) { // already has carriage control characters
 			lines = append(lines, fmt.Sprintf("%-*s", printWidth, strings.TrimSuffix(line, "\n")))
 		}
 		return lines, 0, err
@@ -103,8 +102,8 @@ func (r *run) inventory(s step) ([]string, int, error) {
 	return nil, 0, fmt.Errorf("%s: %w", data.params["DSN"], ErrAllocation)
 }
 
-// catalog is IDCAMS, which reads columns 2 to 72.
-func (r *run) catalog(s step) ([]string, int, error) {
+// idcams fakes IDCAMS, which reads columns 2 to 72.
+func (r *run) idcams(s step) ([]string, int, error) {
 	input, ok := s.dd("SYSIN")
 	if !ok {
 		return nil, 0, errors.New("SYSIN is missing")
@@ -121,38 +120,38 @@ func (r *run) catalog(s step) ([]string, int, error) {
 			command += part
 			continue
 		}
-		answer, failed, err := r.listed(command + text)
+		response, failed, err := r.listcat(command + text)
 		if err != nil {
 			return nil, 0, err
 		}
-		lines, command, code = append(lines, answer...), "", max(code, failed)
+		lines, command, code = append(lines, response...), "", max(code, failed)
 	}
 	if command != "" {
-		return nil, 0, fmt.Errorf("%q does not end", command)
+		return nil, 0, fmt.Errorf("unterminated command %q", command)
 	}
 	lines = append(lines, fmt.Sprintf("IDC0002I IDCAMS PROCESSING COMPLETE. MAXIMUM CONDITION CODE WAS %d", code))
-	return paged([]string{"IDCAMS  SYSTEM SERVICES                                           TIME: 02:00:00        05/28/26     PAGE      1", ""}, lines), code, nil
+	return paginate([]string{"IDCAMS  SYSTEM SERVICES                                           TIME: 02:00:00        05/28/26     PAGE      1", ""}, lines), code, nil
 }
 
-// listed answers one LISTCAT: from what the transcript has of the group's data
-// sets, or of the archives of the member that the header names.
-func (r *run) listed(command string) ([]string, int, error) {
+// listcat runs one LISTCAT against the catalog of the group or member named in the
+// current header.
+func (r *run) listcat(command string) ([]string, int, error) {
 	name := strings.TrimSuffix(strings.Fields(r.header)[1], ":")
-	answer, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.IDCAMS, QueueManager: name, Text: "LISTCAT"})
+	response, err := r.Asker.Ask(r.ctx, mq.Question{Language: mq.IDCAMS, QueueManager: name, Text: "LISTCAT"})
 	if err != nil {
 		return nil, 0, err
 	}
 	var wanted func(name string) bool
 	var named []string
-	if parts := level.FindStringSubmatch(command); parts != nil {
+	if parts := listcatLevel.FindStringSubmatch(command); parts != nil {
 		wanted = func(name string) bool { return strings.HasPrefix(name, parts[1]+".") }
-	} else if parts := entries.FindStringSubmatch(command); parts != nil {
+	} else if parts := listcatEntries.FindStringSubmatch(command); parts != nil {
 		named = strings.Split(strings.Trim(parts[1], "'"), "''")
 		wanted = func(name string) bool { return slices.Contains(named, name) }
 	} else {
-		return nil, 0, fmt.Errorf("%q is no LISTCAT that is known", command)
+		return nil, 0, fmt.Errorf("unsupported LISTCAT %q", command)
 	}
-	lines, found := pick(strings.Split(string(answer.Body), "\n"), wanted)
+	lines, found := selectEntries(strings.Split(string(response.Body), "\n"), wanted)
 	code := 0
 	for _, name := range named {
 		if !slices.Contains(found, name) {
@@ -165,15 +164,15 @@ func (r *run) listed(command string) ([]string, int, error) {
 	return append(lines, "         THE NUMBER OF ENTRIES PROCESSED WAS:", fmt.Sprintf("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code)), code, nil
 }
 
-// pick gives the lines of the entries that are wanted, and their names.
-func pick(lines []string, wanted func(name string) bool) (picked, found []string) {
+// selectEntries returns the lines and names of the wanted entries.
+func selectEntries(lines []string, wanted func(name string) bool) (picked, found []string) {
 	taken := false
 	for _, line := range lines {
-		words := strings.Fields(line)
+		fields := strings.Fields(line)
 		switch {
 		case strings.HasPrefix(line, "NONVSAM -------") || strings.HasPrefix(line, "CLUSTER -------"):
-			if taken = wanted(words[2]); taken {
-				found = append(found, words[2])
+			if taken = wanted(fields[2]); taken {
+				found = append(found, fields[2])
 			}
 		case strings.HasPrefix(line, "IDC"):
 			taken = false

@@ -1,0 +1,241 @@
+package collector
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/transcript"
+)
+
+// posixTools are required by the script; optionalTools are used if present.
+var (
+	posixTools    = []string{"awk", "cat", "date", "df", "find", "id", "ls", "od", "sleep", "sort", "tr", "true", "uname", "wc"}
+	optionalTools = []string{"base64", "iconv", "perl", "stat", "timeout"}
+)
+
+// fakeHost is a queue manager's directory tree with fake MQ commands.
+type fakeHost struct {
+	t                  *testing.T
+	root, bin, out     string
+	manager, data, log string // log includes the "active" directory
+	path               string // PATH of the script
+	seconds            int    // timeout per command; 0 for the script's default
+}
+
+const qmstatus = `5724-H72 (C) Copyright IBM Corp. 1994, 2024.
+Starting MQSC for queue manager %QM%.
+
+
+     1 : DISPLAY QMSTATUS ALL
+AMQ8705I: Display Queue Manager Status Details.
+   QMNAME(%QM%)                            STATUS(RUNNING)
+   LOGTYPE(LINEAR)                         CURRLOG(S0000130.LOG)
+   RECLOG(S0000112.LOG)                    MEDIALOG(S0000104.LOG)
+   LOGPATH(%LOG%/)
+One MQSC command read.
+`
+
+// newFakeHost creates a queue manager with blanks and quotes in its data and log paths.
+func newFakeHost(t *testing.T, manager string) *fakeHost {
+	t.Helper()
+	if runtime.GOOS == "windows" {
+		t.Skip("the script is for Linux and AIX")
+	}
+	root := t.TempDir()
+	s := &fakeHost{
+		t: t, root: filepath.Join(root, "var mqm"), bin: filepath.Join(root, "bin"), out: filepath.Join(root, "it's out.mqt"),
+		manager: manager, data: filepath.Join(root, "data of q'm"), log: filepath.Join(root, "log $HOME `x`", "active"),
+	}
+	s.writeFile(filepath.Join(s.root, "mqs.ini"), "AllQueueManagers:\n   DefaultPrefix=/var/mqm\nQueueManager:\n   Name=OTHER\n   DataPath=/nowhere\n"+
+		"QueueManager:\n   Name = "+manager+"  \r\n   Prefix=/var/mqm\n   Directory=X\n   DataPath="+s.data+"\n")
+	s.writeFile(filepath.Join(s.data, "qm.ini"), "Log:\n   LogType=LINEAR\n   LogPath="+filepath.Dir(s.log)+"/\n   LogManagement=Automatic\n")
+	for _, name := range []string{"S0000100.LOG", "S0000130.LOG", "R0000099.LOG", "a b.txt", `say "hi"\`, "tab\there", "S0000131.LOG -> x", "käse"} {
+		s.writeFile(filepath.Join(s.log, name), strings.Repeat("x", 4096+len(name)))
+	}
+	s.writeFile(filepath.Join(filepath.Dir(s.log), "amqhlctl.lfh"), "control")
+	s.must(os.Chtimes(filepath.Join(s.log, "S0000100.LOG"), time.Time{}, time.Date(2026, 2, 28, 23, 59, 59, 123400000, time.UTC)))
+	s.must(os.Chtimes(filepath.Join(s.log, "R0000099.LOG"), time.Time{}, time.Date(2024, 2, 29, 0, 0, 0, 0, time.UTC)))
+	s.setResponse("DISPLAY QMSTATUS ALL", qmstatus, 0)
+	s.setResponse("DISPLAY QMGR QMID", "AMQ8408I: Display Queue Manager details.\n   QMNAME(%QM%)   QMID(%QM%_2026-01-01_10.00.00)\n", 0)
+	s.setResponse("DISPLAY CONN(*) ALL", "AMQ8276I: Display Connection details.\n   CONN(6F4A1568220E0021)\n   CONNAME(10.0.0.1)\n", 0)
+	s.setResponse("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8147E: IBM MQ object * not found.\n", 10)
+	s.setResponse("DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I: Syntax error detected at or near end of command segment below:-\n", 10)
+	s.fakeCommand("runmqsc", `[ "$1" = '`+manager+`' ] || exit 20
+read -r asked
+[ -f "`+s.responseDir()+`/$asked" ] || exit 20
+cat "`+s.responseDir()+`/$asked"
+exit "$(cat "`+s.responseDir()+`/$asked.status")"
+`)
+	s.fakeCommand("dspmq", "echo 'QMNAME("+manager+")  STATUS(Running)'\n")
+	s.fakeCommand("dspmqinf", "echo 'AMQ7272E: no'; exit 72\n")
+	s.path = s.pathWith(optionalTools...)
+	return s
+}
+
+func (s *fakeHost) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *fakeHost) writeFile(path, content string) {
+	s.t.Helper()
+	s.must(os.MkdirAll(filepath.Dir(path), 0o750))
+	s.must(os.WriteFile(path, []byte(content), 0o640))
+}
+
+// fakeCommand installs a shell script as a command.
+func (s *fakeHost) fakeCommand(name, script string) {
+	s.t.Helper()
+	s.writeFile(filepath.Join(s.bin, name), "#!/bin/sh\n"+script)
+	s.must(os.Chmod(filepath.Join(s.bin, name), 0o750))
+}
+
+func (s *fakeHost) responseDir() string { return filepath.Join(filepath.Dir(s.bin), "answers") }
+
+// setResponse sets the output and exit status of runmqsc for a command.
+func (s *fakeHost) setResponse(command, text string, status int) {
+	s.t.Helper()
+	text = strings.NewReplacer("%QM%", s.manager, "%LOG%", s.log).Replace(text)
+	s.writeFile(filepath.Join(s.responseDir(), command), text)
+	s.writeFile(filepath.Join(s.responseDir(), command+".status"), strconv.Itoa(status))
+}
+
+// pathWith returns a PATH with the fake commands, the POSIX tools and extra.
+func (s *fakeHost) pathWith(extra ...string) string {
+	s.t.Helper()
+	dir, err := os.MkdirTemp(filepath.Dir(s.bin), "tools")
+	s.must(err)
+	for _, name := range append(append([]string{}, posixTools...), extra...) {
+		found, err := exec.LookPath(name)
+		if err != nil {
+			s.t.Skipf("%s is not installed", name)
+		}
+		s.must(os.Symlink(found, filepath.Join(dir, name)))
+	}
+	return s.bin + string(os.PathListSeparator) + dir
+}
+
+// shells returns the installed shells that the script must support.
+func shells(t *testing.T) map[string][]string {
+	t.Helper()
+	found := map[string][]string{}
+	for _, argv := range [][]string{{"sh"}, {"dash"}, {"bash"}, {"bash", "--posix"}, {"ksh"}, {"ksh93"}, {"mksh"}, {"busybox", "sh"}} {
+		if path, err := exec.LookPath(argv[0]); err == nil {
+			found[strings.Join(argv, " ")] = append([]string{path}, argv[1:]...)
+		}
+	}
+	// Do not test the same shell twice.
+	if sh, _ := filepath.EvalSymlinks("/bin/sh"); filepath.Base(sh) == "dash" {
+		delete(found, "dash")
+	}
+	return found
+}
+
+// run runs the script in a shell and returns its stdout and stderr.
+func (s *fakeHost) run(shell ...string) (string, error) {
+	s.t.Helper()
+	script, err := Script(mq.Multiplatforms, Options{QueueManager: s.manager, Output: s.out, DataRoot: s.root})
+	s.must(err)
+	file := filepath.Join(filepath.Dir(s.bin), "script.sh")
+	s.writeFile(file, script)
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute) // in case the script hangs
+	defer cancel()
+	cmd := exec.CommandContext(ctx, shell[0], append(shell[1:], file)...)
+	cmd.Env = []string{"PATH=" + s.path, "HOME=/nonexistent", "LANG=de_DE.UTF-8", "TZ=Europe/Berlin"}
+	if s.seconds > 0 {
+		cmd.Env = append(cmd.Env, "MQHK_SECONDS="+strconv.Itoa(s.seconds))
+	}
+	cmd.Dir = filepath.Dir(s.bin)
+	output, err := cmd.CombinedOutput()
+	return string(output), err
+}
+
+// collect runs the script and returns a player for its transcript.
+func (s *fakeHost) collect(shell ...string) *transcript.Player {
+	s.t.Helper()
+	output, err := s.run(shell...)
+	if err != nil {
+		s.t.Fatalf("%v: %s", err, output)
+	}
+	got, err := transcript.Open(s.out)
+	s.must(err)
+	targets := got.Targets()
+	if len(targets) != 1 || targets[0].Name != s.manager || targets[0].Platform != mq.Multiplatforms || len(got.Warnings()) > 0 {
+		s.t.Fatalf("targets %+v, warnings %q", targets, got.Warnings())
+	}
+	return got.Player()
+}
+
+// query returns the response body, also for a failed query.
+func (s *fakeHost) query(p *transcript.Player, language mq.Language, text string) (string, error) {
+	s.t.Helper()
+	response, err := p.Ask(s.t.Context(), mq.Question{Language: language, QueueManager: s.manager, Text: text})
+	var failed *mq.Failed
+	if errors.As(err, &failed) {
+		return string(failed.Body), err
+	}
+	if err == nil && response.At.IsZero() {
+		s.t.Errorf("%s %s: response has no time", language, text)
+	}
+	return string(response.Body), err
+}
+
+// wantLogDir returns the expected LOGDIR fields by file name.
+func (s *fakeHost) wantLogDir(dir string) map[string]string {
+	s.t.Helper()
+	want := map[string]string{}
+	entries, err := os.ReadDir(dir)
+	s.must(err)
+	for _, entry := range entries {
+		info, err := entry.Info()
+		s.must(err)
+		mode := info.Mode().String()
+		want[entry.Name()] = strconv.FormatInt(info.Size(), 10) + " " + info.ModTime().UTC().Format(time.RFC3339Nano) + " " + owner(s.t, info) + " " + mode
+	}
+	return want
+}
+
+// owner returns a file's user:group.
+func owner(t *testing.T, info fs.FileInfo) string {
+	t.Helper()
+	user, group := ownerIDs(info)
+	name := func(database, id string) string {
+		out, err := exec.Command("getent", database, id).Output()
+		if err != nil {
+			return id
+		}
+		name, _, _ := strings.Cut(string(out), ":")
+		return name
+	}
+	return name("passwd", user) + ":" + name("group", group)
+}
+
+// parseLogDir returns the fields of a LOGDIR response by file name.
+func parseLogDir(t *testing.T, body string) map[string]string {
+	t.Helper()
+	got := map[string]string{}
+	for line := range strings.Lines(body) {
+		line = strings.TrimSuffix(line, "\n")
+		name, rest, _ := strings.Cut(line, " ")
+		if quoted, err := strconv.QuotedPrefix(line); err == nil {
+			rest = strings.TrimPrefix(line[len(quoted):], " ")
+			if name, err = strconv.Unquote(quoted); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got[name] = rest
+	}
+	return got
+}

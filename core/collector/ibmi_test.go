@@ -1,0 +1,413 @@
+package collector
+
+import (
+	"encoding/csv"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+var update = flag.Bool("update", false, "update the golden files")
+
+// golden compares got with a file in testdata.
+func golden(t *testing.T, name, got string) {
+	t.Helper()
+	path := "testdata/" + name
+	if *update {
+		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(string(want), got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func mustIBMiScript(t *testing.T, o Options) string {
+	t.Helper()
+	got, err := Script(mq.IBMi, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return got
+}
+
+func TestScriptGolden(t *testing.T) {
+	golden(t, "orders.sql", mustIBMiScript(t, Options{QueueManager: "ORDERS"}))
+	golden(t, "saturn.sql", mustIBMiScript(t, Options{
+		QueueManager: "saturn.queue.manager", Library: "QMSATURN.Q", Zone: "Europe/Berlin", Output: "/home/mqadm/saturn.mqt",
+	}))
+}
+
+func TestUnsupported(t *testing.T) {
+	_, err := Script("vms", Options{QueueManager: "ORDERS"})
+	var unsupported *ErrUnsupported
+	if !errors.As(err, &unsupported) || unsupported.Platform != "vms" || !strings.Contains(err.Error(), "supported platforms: ibmi, multiplatforms, zos") {
+		t.Error(err)
+	}
+}
+
+func TestOptions(t *testing.T) {
+	good := map[string]Options{
+		"QMORDERS /home/YOU/mqhk-ORDERS.mqt": {QueueManager: "ORDERS"},
+		"QMPAY /home/YOU/mqhk-Pay.Roll.mqt":  {QueueManager: "Pay.Roll", Library: "QMPAY"},
+		"QMA /home/YOU/mqhk-a-b.mqt":         {QueueManager: "a/b", Library: "QMA"},
+		"QMSATURN.Q /home/x/saturn-1.mqt":    {QueueManager: "saturn", Library: "QMSATURN.Q", Output: "/home/x/saturn-1.mqt"},
+	}
+	for want, o := range good {
+		if got, err := o.forIBMi(); err != nil || got.Library+" "+got.displayPath() != want {
+			t.Errorf("%+v: %+v, %v; want %s", o, got, err, want)
+		}
+	}
+	bad := map[string]Options{
+		"invalid queue manager name": {QueueManager: "A'; DROP"},
+		"queue manager name \"\"":    {},
+		"mqs.ini":                    {QueueManager: "orders"},
+		"library of LONGMANAGE":      {QueueManager: "LONGMANAGER"},
+		"valid CL name":              {QueueManager: "A", Library: "QM'A"},
+		"Area/City":                  {QueueManager: "A", Zone: "Mars/Base"},
+		"zone \"Local\"":             {QueueManager: "A", Zone: "Local"},
+		"absolute path":              {QueueManager: "A", Output: "a.mqt"},
+		"output \"/a b\"":            {QueueManager: "A", Output: "/a b"},
+		"256 letters":                {QueueManager: "A", Output: "/" + strings.Repeat("a", 256)},
+	}
+	for want, o := range bad {
+		if _, err := Script(mq.IBMi, o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: %v, want %q", o, err, want)
+		}
+	}
+}
+
+// The script's only effect is to create its output file, which it never overwrites.
+func TestScriptOnlyReads(t *testing.T) {
+	for _, o := range []Options{{QueueManager: "ORDERS"}, longestOptions} {
+		got := withoutComments(mustIBMiScript(t, o))
+		if found := regexp.MustCompile(`\b(INSERT|UPDATE|DELETE FROM|DROP|CREATE|MERGE|GRANT|QCMDEXC|EXECUTE IMMEDIATE)\b`).FindString(got); found != "" {
+			t.Errorf("the script has %s", found)
+		}
+		calls, writes := strings.Count(got, "CALL "), strings.Count(got, "CALL QSYS2.IFS_WRITE_UTF8(PATH_NAME => V_PATH,")
+		if calls != writes || strings.Count(got, "SET V_PATH = ") != 1 {
+			t.Errorf("%d calls, %d of them write the file", calls, writes)
+		}
+		modes := regexp.MustCompile(`OVERWRITE => '[A-Z]*'`).FindAllString(got, -1)
+		if len(modes) != calls || modes[0] != "OVERWRITE => 'NONE'" || strings.Count(strings.Join(modes[1:], ""), "'APPEND'") != calls-1 {
+			t.Errorf("the file is opened as %q", modes)
+		}
+	}
+}
+
+// longestOptions has every value at its maximum length.
+var longestOptions = Options{
+	QueueManager: strings.Repeat("q", 48), Library: "QMQQQQQQQQ", Zone: "America/North_Dakota/New_Salem",
+	Output: "/" + strings.Repeat("o", 255),
+}
+
+// RUNSQLSTM silently ignores everything after column 80.
+func TestScriptFitsMargins(t *testing.T) {
+	long := longestOptions
+	long.Output = ""
+	for _, o := range []Options{{QueueManager: "ORDERS"}, longestOptions, long} {
+		for i, line := range strings.Split(mustIBMiScript(t, o), "\n") {
+			if len(line) > maxSQLColumn {
+				t.Errorf("line %d has %d columns: %s", i+1, len(line), line)
+			}
+		}
+	}
+}
+
+// Literals end on their own line, the script is one complete compound statement, and
+// prepared statements have balanced parentheses.
+func TestScriptIsWellFormed(t *testing.T) {
+	got := withoutComments(mustIBMiScript(t, Options{QueueManager: "ORDERS", Zone: "Europe/Berlin"}))
+	for i, line := range strings.Split(got, "\n") {
+		if strings.Count(line, "'")%2 != 0 {
+			t.Errorf("line %d leaves a literal open: %s", i+1, line)
+		}
+	}
+	begins, ends := regexp.MustCompile(`(?m)^ *BEGIN$`).FindAllString(got, -1), regexp.MustCompile(`(?m)^ *END;$`).FindAllString(got, -1)
+	if len(begins) != len(ends) || strings.Count(got, "\nBEGIN\n") != 1 || !strings.HasSuffix(got, "\nEND;\n") {
+		t.Errorf("%d BEGIN, %d END", len(begins), len(ends))
+	}
+	o, _ := longestOptions.forIBMi()
+	for _, a := range append(beforeList(o), afterList(o)...) {
+		for i, attempt := range a.Attempts {
+			statement := expandMarkers(attempt.Select)
+			if strings.Count(statement, "(") != strings.Count(statement, ")") || strings.Count(statement, "'")%2 != 0 {
+				t.Errorf("%s attempt %d has unbalanced parentheses or quotes:\n%s", a.Text, i+1, statement)
+			}
+			if strings.Contains(attempt.Select, "\n") || len(statement) > 16000 || len(attempt.Columns) > 1000 || len(a.Header(o)) > 300 {
+				t.Errorf("%s attempt %d does not fit into its variable", a.Text, i+1)
+			}
+		}
+		if len(a.Attempts) > 9 {
+			t.Errorf("%s: more than nine attempts", a.Text)
+		}
+	}
+}
+
+// expandMarkers expands a statement as the script does before preparing it.
+func expandMarkers(statement string) string {
+	for _, k := range cellFormats {
+		statement = strings.ReplaceAll(strings.ReplaceAll(statement, k.Letter+"<", k.Open), ">"+k.Letter, k.Close)
+	}
+	return strings.ReplaceAll(statement, shortComma, comma)
+}
+
+// Markers expand to each column's expression, and nothing else looks like a marker.
+func TestColumnMarkers(t *testing.T) {
+	got := expandMarkers("SELECT " + rowExpression([]column{{"A", textCell}, {"B", numberCell}, {"C", timestampCell}}) + " FROM X WHERE D <> 'Q' AND E > 1")
+	want := `SELECT COALESCE('"' CONCAT REPLACE(RTRIM(A), '"', '""') CONCAT '"', '')` +
+		` CONCAT ',' CONCAT COALESCE(VARCHAR(B), '') CONCAT ',' CONCAT COALESCE(VARCHAR(CAST(C AS TIMESTAMP)), '')` +
+		` FROM X WHERE D <> 'Q' AND E > 1`
+	if got != want {
+		t.Errorf("%s\nwant\n%s", got, want)
+	}
+	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
+	for _, a := range append(beforeList(o), afterList(o)...) {
+		for i, attempt := range a.Attempts {
+			count := 0
+			if attempt.Columns != "" {
+				count = strings.Count(attempt.Columns, ",") + 1
+			}
+			for _, k := range cellFormats {
+				count -= strings.Count(attempt.Select, k.Letter+"<")
+				count += strings.Count(attempt.Select, ">"+k.Letter) - strings.Count(attempt.Select, k.Letter+"<")
+			}
+			if count != 0 {
+				t.Errorf("%s attempt %d: markers do not match the columns: %s", a.Text, i+1, attempt.Select)
+			}
+		}
+	}
+}
+
+// Every attempt has a row limit, and only the last uses the slow view.
+func TestMessageQueuesAreBounded(t *testing.T) {
+	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
+	for _, a := range []sqlQuery{recoveryMessages(o), operatorMessages(), journalMessages(o)} {
+		for i, attempt := range a.Attempts {
+			if !strings.Contains(attempt.Select, "FETCH FIRST 500 ROWS ONLY") {
+				t.Errorf("%s attempt %d has no limit", a.Text, i+1)
+			}
+			if last := i == len(a.Attempts)-1; strings.Contains(attempt.Select, "TABLE(QSYS2.MESSAGE_QUEUE_INFO(QUEUE_LIBRARY => ") == last {
+				t.Errorf("%s attempt %d: only the last attempt must use the view\n%s", a.Text, i+1, attempt.Select)
+			}
+		}
+	}
+}
+
+// withoutComments removes SQL comments, which may contain unpaired apostrophes.
+func withoutComments(sql string) string {
+	return regexp.MustCompile(`(?m)^ *--.*$`).ReplaceAllString(sql, "")
+}
+
+// The literals concatenate to the statement, and no line is too long.
+func TestSQLLiteral(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		statement := rapid.StringMatching(`[A-Z', ]*`).Draw(t, "statement")
+		indent := rapid.IntRange(0, 20).Draw(t, "indent")
+		got := ""
+		for literal := range strings.SplitSeq(sqlLiteral(indent, statement), "\n"+strings.Repeat(" ", indent)+"CONCAT ") {
+			inner := strings.TrimSuffix(strings.TrimPrefix(literal, "'"), "'")
+			if strings.Count(inner, "'")%2 != 0 || len(literal)+indent+len("CONCAT ;") > maxSQLColumn || got != "" && inner == "" {
+				t.Fatalf("malformed or overlong literal %s", literal)
+			}
+			got += strings.ReplaceAll(inner, "''", "'")
+		}
+		if got != statement {
+			t.Fatalf("%q, want %q", got, statement)
+		}
+	})
+}
+
+// A value split over several lines is reassembled correctly.
+func TestShellAssignment(t *testing.T) {
+	value := "/" + strings.Repeat("abcdefghi/", 25)
+	got := ""
+	for i, line := range strings.Split(shellAssignment("F", value), "\n") {
+		assigned, ok := strings.CutPrefix(line, "--     F=")
+		if more, isContinuation := strings.CutPrefix(assigned, "${F}"); ok && isContinuation == (i > 0) {
+			got += more
+		}
+	}
+	if got != value {
+		t.Errorf("%q, want %q", got, value)
+	}
+}
+
+// Fallback queries must keep the columns and messages that a plan depends on.
+func TestEveryAttemptSelectsRequiredData(t *testing.T) {
+	o := Options{Library: "QMORDERS"}
+	required := map[string][]string{
+		"QSYS2.REMOTE_JOURNAL_INFO":   {"REMOTE_JOURNAL_STATE"},
+		"QSYS2.JOURNAL_RECEIVER_INFO": {"JOURNAL_RECEIVER_ASP_NUMBER"},
+		"QSYS2.MESSAGE_QUEUE_INFO":    {"CPI70E3", "CPA7090", "CPF7091", "CPF8135", "CPF8136", "CPF8137"},
+	}
+	for _, block := range append(beforeList(o), afterList(o)...) {
+		view, _, _ := strings.Cut(block.Text, " ")
+		for i, query := range block.Attempts {
+			for _, name := range required[view] {
+				if !strings.Contains(query.Select, name) {
+					t.Errorf("%s, attempt %d: %s is missing", block.Text, i+1, name)
+				}
+			}
+		}
+	}
+}
+
+// fakeIBMi emulates the script on an IBM i system. It holds the rows of each service, in
+// which missing cells are NULL, and the number of attempts that fail.
+type fakeIBMi struct {
+	rows  map[string][]map[string]string
+	fails map[string]int
+}
+
+// ordersSystem has three receivers, a message with every character that is special in CSV
+// or transcripts, and no REMOTE_JOURNAL_INFO view.
+var ordersSystem = fakeIBMi{
+	rows: map[string][]map[string]string{
+		"QSYS2.JOURNAL_INFO": {{
+			"JOURNAL_NAME": "AMQAJRN", "JOURNAL_LIBRARY": "QMORDERS", "JOURNAL_TYPE": "*LOCAL",
+			"ATTACHED_JOURNAL_RECEIVER_NAME": "AMQA000010", "ATTACHED_JOURNAL_RECEIVER_LIBRARY": "QMORDERS",
+			"MESSAGE_QUEUE": "QSYSOPR", "MESSAGE_QUEUE_LIBRARY": "QSYS", "MANAGE_RECEIVER_OPTION": "SYSTEM",
+			"DELETE_RECEIVER_OPTION": "NO", "NUMBER_JOURNAL_RECEIVERS": "3", "TOTAL_SIZE_JOURNAL_RECEIVERS": "250352",
+		}},
+		"QSYS2.JOURNAL_RECEIVER_INFO": {
+			receiverRow("AMQA000008", "SAVED", "2026-05-27-13.59.00.000000", "2026-05-27-15.00.00.000000"),
+			receiverRow("AMQA000009", "ONLINE", "2026-05-27-15.00.00.000000", "2026-05-27-17.12.00.000000"),
+			receiverRow("AMQA000010", "ATTACHED", "2026-05-27-17.12.00.000000", ""),
+		},
+		"QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS' MESSAGE_QUEUE_NAME='QMQMMSG'": {{
+			"MESSAGE_QUEUE_LIBRARY": "QMORDERS", "MESSAGE_QUEUE_NAME": "QMQMMSG", "MESSAGE_ID": "AMQ7462",
+			"MESSAGE_TYPE": "INFORMATIONAL", "SEVERITY": "0", "MESSAGE_TIMESTAMP": "2026-05-27-14.05.36.000000",
+			"MESSAGE_TEXT": "Entry \"2026-05-27\", 14.05.35\r\n>>> in AMQA000008\n\\end", "MESSAGE_TOKENS": "AMQA000008QMORDERS  ",
+		}},
+		"QMORDERS/AMQJRNINF": {{"": "wdTYwfDw8PDw+NjU1tnExdniQEDy8PL28PXy9/H08PXz9fHy8w=="}},
+		"QSYS2.ASP_INFO":     {{"ASP_NUMBER": "1", "ASP_STATE": "NONE", "ASP_TYPE": "SYSTEM", "TOTAL_CAPACITY": "70564", "TOTAL_CAPACITY_AVAILABLE": "21034"}},
+	},
+	fails: map[string]int{
+		"QSYS2.JOURNAL_INFO": 1, "QSYS2.REMOTE_JOURNAL_INFO": 2,
+		"QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'": 3,
+	},
+}
+
+func receiverRow(name, status, attach, detach string) map[string]string {
+	return map[string]string{
+		"JOURNAL_RECEIVER_LIBRARY": "QMORDERS", "JOURNAL_RECEIVER_NAME": name, "JOURNAL_LIBRARY": "QMORDERS", "JOURNAL_NAME": "AMQAJRN",
+		"STATUS": status, "SIZE": "100412", "ATTACH_TIMESTAMP": attach, "DETACH_TIMESTAMP": detach,
+	}
+}
+
+// run returns the transcript that the script would write.
+func (s fakeIBMi) run(o Options) string {
+	clock := ">>> CLOCK " + o.QueueManager + " 2026-05-28T02:00:0%d+02:00\n"
+	out := "# mqhk transcript, written by the collector for IBM i\n# QTIMZON: QP0100CET3\n>>> QMGR " + o.QueueManager + " ibmi\n"
+	out += ">>> ZONE " + o.QueueManager + " " + o.Zone + "\n" + fmt.Sprintf(clock, 0)
+	for _, a := range beforeList(o) {
+		out += s.block(o, a)
+	}
+	out += fmt.Sprintf(clock, 7)
+	for _, a := range afterList(o) {
+		out += s.block(o, a)
+	}
+	return out
+}
+
+func (s fakeIBMi) block(o Options, a sqlQuery) string {
+	service, head := a.Text, a.Header(o)
+	if s.fails[service] >= len(a.Attempts) {
+		return ">>> ERROR " + head + "\nSQL0204 not found in QSYS2 type *FILE.\n"
+	}
+	attempt := a.Attempts[s.fails[service]]
+	out := ">>> " + head + attempt.Suffix + "\n"
+	if attempt.Columns != "" {
+		out += attempt.Columns + "\n"
+	}
+	for _, values := range s.rows[service] {
+		var cells []string
+		for name := range strings.SplitSeq(attempt.Columns, ",") {
+			cells = append(cells, formatCell(formatsByColumn()[name], values[name]))
+		}
+		out += strings.Join(cells, ",") + "\n"
+	}
+	return out
+}
+
+// formatCell emulates the SQL expression of a cell format.
+func formatCell(k cellFormat, value string) string {
+	if k == messageCell || k == tokensCell {
+		value = strings.NewReplacer("\n", " ", "\r", " ").Replace(value)
+	}
+	if value == "" || k == numberCell || k == timestampCell || k == rawCell {
+		return value
+	}
+	if k == textCell {
+		value = strings.TrimRight(value, " ")
+	}
+	return `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
+}
+
+// rawCell is the format of user space data, which is not CSV.
+var rawCell = cellFormat{Letter: "raw"}
+
+func formatsByColumn() map[string]cellFormat {
+	all := map[string]cellFormat{"": rawCell}
+	for _, c := range concat(journalColumns, receiverColumns, messageColumns, remoteColumns, aspColumns) {
+		all[c.name] = c.format
+	}
+	return all
+}
+
+// TestLayout maintains a sample of the script's output. The tests of core/transcript
+// parse it, so both packages agree on the format.
+func TestLayout(t *testing.T) {
+	o, err := Options{QueueManager: "ORDERS", Zone: "Europe/Berlin"}.forIBMi()
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := ordersSystem.run(o)
+	golden(t, "orders.mqt", got)
+	for i, line := range strings.Split(got, "\n") {
+		if strings.HasPrefix(line, `\`) || strings.Count(line, ">>>") > 0 && !strings.HasPrefix(line, ">>>") && !strings.HasPrefix(line, `"`) {
+			t.Errorf("line %d would not be read back: %s", i+1, line)
+		}
+	}
+}
+
+// Responses are valid CSV, and no line needs transcript escaping.
+func TestLinesAreCSV(t *testing.T) {
+	o, _ := Options{QueueManager: "ORDERS", Zone: "Europe/Berlin"}.forIBMi()
+	for _, a := range append(beforeList(o), afterList(o)...) {
+		block := ordersSystem.block(o, a)
+		head, body, _ := strings.Cut(block, "\n")
+		if !strings.HasPrefix(head, ">>> SQL ") {
+			continue
+		}
+		if _, err := csv.NewReader(strings.NewReader(body)).ReadAll(); err != nil {
+			t.Errorf("%s: %v", head, err)
+		}
+		// A line begins with a comma (NULL), a quote or a digit.
+		for line := range strings.Lines(body) {
+			if strings.HasPrefix(line, ">") || strings.HasPrefix(line, `\`) {
+				t.Errorf("%s: line begins a header or an escape: %s", head, line)
+			}
+		}
+	}
+	for _, columns := range [][]column{journalColumns, receiverColumns, messageColumns, remoteColumns, aspColumns} {
+		if columns[0].format != textCell {
+			t.Errorf("column %s begins a line and is not in quotes", columns[0].name)
+		}
+	}
+}

@@ -1,3 +1,0 @@
-package collector
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid

@@ -1,0 +1,292 @@
+package collector
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/mqhk/mqhk/core/classify"
+	"github.com/mqhk/mqhk/core/collector/jobtest"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/core/transcript"
+)
+
+// collectedData is the data that a job collects when given all names.
+const collectedData = zos.Everything &^ (zos.Allocations | zos.Notes | zos.Holds | zos.History)
+
+// testGroup returns a group in which every member has messages.
+func testGroup(members, structures int) zos.Group {
+	return zostest.Group(zostest.Size{Members: members, Structures: structures, Archives: 2})
+}
+
+// newSite returns a fake system that runs g, and a transcript of its direct responses.
+func newSite(t *testing.T, g zos.Group) (*jobtest.Site, *transcript.Transcript) {
+	t.Helper()
+	direct, err := transcript.Parse("plain.mqt", bytes.NewReader(zostest.Transcript(g, zostest.CommandServer)), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &jobtest.Site{Facts: g, Asker: direct.Player(), Now: g.Observed}, direct
+}
+
+// optionsFor returns job options with all the names of g.
+func optionsFor(t *testing.T, g zos.Group) Options {
+	t.Helper()
+	o := Options{Zone: "Europe/Berlin", Output: "/u/mqadm/qsg1.mqt", Group: Group{Name: g.Name}}
+	if err := o.Group.Learn(&g); err != nil {
+		t.Fatal(err)
+	}
+	o.Group.Repository = "MQP.QSG1.STRBACK"
+	for _, m := range g.Members {
+		o.Group.Syslog = setEntry(o.Group.Syslog, m.Name, "MQP."+m.Name+".LOG")
+	}
+	return o
+}
+
+// submit runs the job and parses its output file.
+func submit(t *testing.T, s *jobtest.Site, o Options) *transcript.Transcript {
+	t.Helper()
+	if err := s.Submit(t.Context(), mustJCL(t, o)); err != nil {
+		t.Fatal(err)
+	}
+	written, err := transcript.Parse("written.mqt", bytes.NewReader(s.Files[o.Output]), nil)
+	if err != nil {
+		t.Fatalf("%v in\n%.4000s", err, s.Files[o.Output])
+	}
+	return written
+}
+
+func readGroup(t *testing.T, source *transcript.Transcript, wanted zos.Wanted) zos.Group {
+	t.Helper()
+	g, err := zos.Read(t.Context(), source.Player(), source.Targets()[0], wanted)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g
+}
+
+// groupCmpOptions compares groups, ignoring line numbers and listing order.
+var groupCmpOptions = []cmp.Option{
+	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }),
+	cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
+	cmp.Comparer(func(a, b mq.Stamp) bool { return a.Equal(b.Time) }),
+	cmp.Comparer(func(a, b time.Time) bool { return a.Equal(b) }),
+	cmpopts.IgnoreFields(bsds.Log{}, "Line"), cmpopts.IgnoreFields(idcams.NonVSAM{}, "Line"), cmpopts.IgnoreFields(idcams.Cluster{}, "Line"),
+	cmpopts.IgnoreFields(zos.Event{}, "Line"), cmpopts.IgnoreFields(zos.BackupRow{}, "Line"), cmpopts.IgnoreFields(idcams.Listing{}, "Messages"),
+	cmpopts.SortSlices(func(a, b idcams.NonVSAM) bool { return a.Name < b.Name }),
+	cmpopts.EquateEmpty(),
+}
+
+// A job's output yields the same data as direct responses, both for a small group and for
+// one that needs several jobs.
+func TestJobCollectsSameData(t *testing.T) {
+	for _, size := range [][2]int{{2, 2}, {5, 63}} {
+		g := testGroup(size[0], size[1])
+		s, direct := newSite(t, g)
+		got, want := readGroup(t, submit(t, s, optionsFor(t, g)), collectedData), readGroup(t, direct, collectedData)
+		if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
+			t.Error(diff)
+		}
+		if len(got.Open) > 0 || len(got.DataSets) == 0 || got.Members[0].BSDS == nil || len(got.Members[0].Archives.NonVSAM) != 8 || len(got.Log) != len(g.Log) {
+			t.Errorf("%v, %d data sets, %d events", got.Open, len(got.DataSets), len(got.Log))
+		}
+		if slices.Max(s.Codes) != 0 {
+			t.Errorf("condition codes %v", s.Codes)
+		}
+	}
+}
+
+// An uncataloged data set is data, not a failed step: LISTCAT reports IDC3012I and ends
+// with 4.
+func TestJobWithUncatalogedDataSets(t *testing.T) {
+	g := testGroup(2, 2)
+	o := optionsFor(t, g)
+	g.DataSets[1].Catalog, g.DataSets[1].NotCatalogued = nil, true
+	m := &g.Members[0]
+	missing := m.Archives.NonVSAM[0].Name
+	m.Archives.NonVSAM, m.Archives.Missing = m.Archives.NonVSAM[1:], []string{missing}
+	s, direct := newSite(t, g)
+	got, want := readGroup(t, submit(t, s, o), collectedData), readGroup(t, direct, collectedData)
+	if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
+		t.Error(diff)
+	}
+	if !got.DataSets[1].NotCatalogued || !slices.Equal(got.Members[0].Archives.Missing, []string{missing}) || slices.Max(s.Codes) != 4 || len(got.Open) > 0 {
+		t.Errorf("%v, %v, codes %v, %v", got.DataSets[1].NotCatalogued, got.Members[0].Archives.Missing, s.Codes, got.Open)
+	}
+}
+
+// queryLogger records the queries that it forwards.
+type queryLogger struct {
+	mq.Asker
+	queries []string
+}
+
+func (a *queryLogger) Ask(ctx context.Context, q mq.Question) (mq.Answer, error) {
+	a.queries = append(a.queries, blockHeader(q.Language, q.QueueManager, classify.Fold(q.Text)))
+	return a.Asker.Ask(ctx, q)
+}
+
+// The job's headers are exactly the queries of a plan, except that one general header
+// covers the data sets.
+func TestJobMatchesPlanQueries(t *testing.T) {
+	g := testGroup(3, 4)
+	_, direct := newSite(t, g)
+	a := &queryLogger{Asker: direct.Player()}
+	if _, err := zos.Read(t.Context(), a, direct.Targets()[0], collectedData); err != nil {
+		t.Fatal(err)
+	}
+	var headers []string
+	for _, q := range optionsFor(t, g).Group.queries() {
+		headers = append(headers, q.Header)
+	}
+	for i, query := range a.queries {
+		if strings.HasPrefix(query, "IDCAMS QSG1: LISTCAT ENTRIES(") {
+			a.queries[i] = "IDCAMS QSG1: LISTCAT"
+		}
+	}
+	slices.Sort(headers)
+	slices.Sort(a.queries)
+	if diff := cmp.Diff(headers, a.queries); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// The job queries the backup member's connections with the same command as the observer,
+// wrapped to the JCL width.
+func TestJobQueriesApplications(t *testing.T) {
+	g := testGroup(2, 2)
+	_, direct := newSite(t, g)
+	target := direct.Targets()[0]
+	target.Backup = g.Members[1].Name
+	a := &queryLogger{Asker: direct.Player()}
+	if _, err := zos.Read(t.Context(), a, target, zos.Applications); err != nil {
+		t.Fatal(err)
+	}
+	q := Group{Name: g.Name, Backup: target.Backup}.applications()
+	text := blockHeader(mq.MQSC, g.Name, classify.Fold(strings.ReplaceAll(strings.Join(q.Input, " "), "+", "")))
+	if !slices.Contains(a.queries, text) || !strings.HasPrefix(text, q.Header) {
+		t.Errorf("the job sends %s under header %s, the observer sends %q", text, q.Header, a.queries)
+	}
+}
+
+// The first job needs no names, and its output supplies those for the second, except the
+// BSDS names, which no command shows.
+func TestFirstJobSuppliesNames(t *testing.T) {
+	g := testGroup(3, 4)
+	s, _ := newSite(t, g)
+	first := Options{Zone: "Europe/Berlin", Output: "/u/mqadm/first.mqt", Group: Group{Name: "QSG1"}}
+	observed := readGroup(t, submit(t, s, first), zos.Structures|zos.Archives)
+	if len(observed.Open) > 0 {
+		t.Error(observed.Open)
+	}
+	got, want := Group{Name: "QSG1"}, optionsFor(t, g).Group
+	want.BSDS, want.Syslog, want.Repository = nil, nil, ""
+	if err := got.Learn(&observed); err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(want, got); diff != "" || len(want.DataSets) != 12 {
+		t.Error(diff)
+	}
+	full := optionsFor(t, g).Group // a complete transcript includes the BSDS names
+	if diff := cmp.Diff(map[string]string{"QMA1": "MQ.QMA1.BSDS01", "QMA2": "MQ.QMA2.BSDS01", "QMBK": "MQ.QMBK.BSDS01"}, full.BSDS); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestAddObservedKeepsExplicitNames(t *testing.T) {
+	g := testGroup(2, 2)
+	got := Group{Name: "QSG1", Members: []string{"QMX9"}, BSDS: map[string]string{"QMA1": "MY.BSDS"}, Archives: map[string][]string{"QMA1": {"MY.ARC"}}}
+	if err := got.Learn(&g); err != nil {
+		t.Fatal(err)
+	}
+	if got.BSDS["QMA1"] != "MY.BSDS" || got.Archives["QMA1"][0] != "MY.ARC" || !slices.Equal(got.Members, []string{"QMA1", "QMBK", "QMX9"}) {
+		t.Errorf("%+v", got)
+	}
+	g.Structures[0].Defined.DSGroup = "MQP.SMDS"
+	if err := got.Learn(&g); err == nil || !strings.Contains(err.Error(), "exactly one asterisk") {
+		t.Error(err)
+	}
+}
+
+// However a step fails, a finding or an unanswered query names it, and the missing
+// response is never mistaken for data.
+func TestFailedStepIsReported(t *testing.T) {
+	g := testGroup(2, 2)
+	o := optionsFor(t, g)
+	healthy, _ := newSite(t, g)
+	want := readGroup(t, submit(t, healthy, o), collectedData)
+	for _, q := range o.Group.queries() {
+		failures := map[string]jobtest.Failure{"abend": jobtest.Abend, "torn": jobtest.Torn}
+		switch q.Proc {
+		case "ASK":
+			maps.Copy(failures, map[string]jobtest.Failure{"not connected": jobtest.NotConnected, "refused": jobtest.Refused})
+		case "COPY": // truncation of a site-prepared data set cannot be detected
+			if delete(failures, "torn"); strings.HasPrefix(q.Header, "SYSLOG ") {
+				failures = nil
+			}
+		}
+		for name, failure := range failures {
+			t.Run(name+" "+q.Header, func(t *testing.T) {
+				s, _ := newSite(t, g)
+				s.Fails = map[string]jobtest.Failure{q.Header: failure}
+				got := readGroup(t, submit(t, s, o), collectedData)
+				if !slices.ContainsFunc(reportedProblems(got), func(text string) bool { return mentionsQuery(text, q.Header) }) {
+					t.Errorf("failure was not reported: %q", reportedProblems(got))
+				}
+				for _, m := range got.Members {
+					if m.HasArchives && len(m.Archives.Missing) > 0 {
+						t.Errorf("%s: %v are wrongly reported as uncataloged", m.Name, m.Archives.Missing)
+					}
+				}
+				if len(got.Members) != len(want.Members) {
+					t.Errorf("%d members", len(got.Members))
+				}
+			})
+		}
+	}
+}
+
+// reportedProblems returns the unanswered queries and the warning and critical findings.
+func reportedProblems(g zos.Group) []string {
+	all := slices.Clone(g.Unanswered)
+	for _, f := range g.Open {
+		if f.Severity == finding.Critical || f.Severity == finding.Warning {
+			all = append(all, f.Text)
+		}
+	}
+	return all
+}
+
+// mentionsQuery reports whether text names a query, either for the group or for one
+// member.
+func mentionsQuery(text, header string) bool {
+	header = strings.TrimSuffix(header, allMembers)
+	if strings.Contains(text, header) {
+		return true
+	}
+	_, query, _ := strings.Cut(header, ": ")
+	return strings.Contains(text, query)
+}
+
+func TestJobNeverOverwritesOutput(t *testing.T) {
+	g := testGroup(2, 2)
+	s, _ := newSite(t, g)
+	o := optionsFor(t, g)
+	s.Files = map[string][]byte{o.Output: []byte("yesterday")}
+	if err := s.Submit(t.Context(), mustJCL(t, o)); !errors.Is(err, jobtest.ErrAllocation) || string(s.Files[o.Output]) != "yesterday" {
+		t.Errorf("%v: %s", err, s.Files[o.Output])
+	}
+}
