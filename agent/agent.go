@@ -1,3 +1,9 @@
+// Package agent is the daemon that runs the tasks of policies on their schedules.
+//
+// A scheduled run executes one task on all targets it matches. The work itself is done by
+// a [Runner], which claims the run in the ledger by its key, so that it runs once even if
+// there are several agents. Missed runs are also recorded in the ledger, which the agent
+// reads at startup.
 package agent
 
 import (
@@ -7,7 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
@@ -98,39 +105,45 @@ func (h *handler) entries(ctx context.Context) ([]schedule.Entry, error) {
 	return entries, nil
 }
 
-// logSchedules logs the mode and next start of each task, so that a wrong time zone or
-// mode is noticed before the first run.
-func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
-	byName := make(map[string]schedule.Entry)
-	for _, e := range entries {
-		byName[e.Name] = e
-	}
-	applying := 0
-	for _, t := range a.Tasks {
-		log := a.Log.With(t.logAttrs()...)
-		entry, ok := byName[t.Name()]
-		if !ok {
-			log.Warn("task matches no target and will not run", "patterns", strings.Join(t.Policy.Tasks[0].Targets, ","))
-			continue
-		}
-		attrs := []any{"mode", t.modeName(), "cron", t.Schedule.Cron, "timezone", t.Schedule.Timezone}
-		for _, due := range entry.From(a.Clock.Now().Add(1), 1) {
-			attrs = append(attrs, "next", due.Start.Format(time.RFC3339), "next_utc", due.Start.UTC().Format(time.RFC3339))
-		}
-		level := slog.LevelInfo
-		if warning := t.parsed.Doubt(a.Clock.Now()); warning != "" {
-			level, attrs = slog.LevelWarn, append(attrs, "warning", warning, "at", t.Schedule.At.String())
-		}
-		log.Log(ctx, level, "task scheduled", attrs...)
-		if t.Mode() == connect.Apply {
-			applying++
-		}
-	}
-	a.Log.Info("agent started", "tasks", len(entries), "in_mode_apply", applying)
+// ScheduledRun is a run of a task that is due.
+type Firing /*rename:Firing:ScheduledRun*/ struct {
+	Task Task
+	Key  string    // identifies the run in the ledger; see [schedule.Occurrence]
+	At   time.Time // scheduled time in the schedule's zone, without jitter
+	// Late is the delay after the planned start, or 0 if the run is on time.
+	Late time.Duration
+	// Coalesced is the number of earlier missed runs that this run replaces.
+	Coalesced int
 }
 
-// logAttrs returns the attributes included in every log record of a task.
-func (t Task) logAttrs() []any {
-	task := t.Policy.Tasks[0]
-	return []any{"policy", t.Policy.Name, "target", t.targetNames(), "task", task.Name, "plugin", task.Plugin}
+// Runner executes a scheduled run in its task's mode. For each target it claims the run
+// in the ledger under [Task.Name] and the run's Key. A target claimed by another agent is
+// not an error; it is listed in the record's Run.Skipped.
+//
+// When ctx is cancelled, the Runner finishes its current action, records the run and
+// returns. If the process dies, its claims expire after [LeaseTTL].
+type Runner func(ctx context.Context, scheduled Firing) (record.Record, error)
+
+// LeaseTTL is how long a claim lasts unless it is renewed.
+const Lease = /*rename:Lease:LeaseTTL*/ 2 * time.Minute
+
+// Ledger is the part of [ledger.Ledger] that the agent uses.
+type Ledger interface {
+	// ScheduledRuns returns the latest scheduled runs of a task on a target, newest
+	// first.
+	Firings(ctx context.Context, target, task string, limit int) ([]ledger.Fired, error)
+	// RecordMissed records a scheduled run as missed, unless it is already recorded.
+	Missed(ctx context.Context, scheduled ledger.Firing, reason string) error
+}
+
+// lateTolerance is how late a run may start and still count as on time. The loop reads
+// the clock once a minute.
+const lateTolerance = 2 * time.Minute
+
+func (t Task) newScheduledRun(due schedule.Due, now time.Time) Firing {
+	f := Firing{Task: t, Key: due.Firing.Key, At: due.Firing.At, Coalesced: due.Coalesced}
+	if late := now.Sub(due.Start); late > lateTolerance {
+		f.Late = late.Round(time.Second)
+	}
+	return f
 }

@@ -157,3 +157,9 @@ func (h *handler) OnPanic(due schedule.Due, err error) {
 	t := h.tasks[due.Entry]
 	h.Log.Error("run panicked; this is a bug in mqhk", append(t.logAttrs(), "key", due.Firing.Key, "err", err)...)
 }
+
+// lockedTargets returns the targets that a run skipped because they were locked, as
+// opposed to those on which the same scheduled run had already completed.
+func lockedTargets(rec record.Record) []record.Skipped {
+	return slices.DeleteFunc(slices.Clone(rec.Run.Skipped), func(s record.Skipped) bool { return s.Fired })
+}

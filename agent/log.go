@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -104,4 +105,41 @@ func (h *handler) logTargets(f Firing, rec record.Record) {
 			}
 		}
 	}
+}
+
+// logSchedules logs the mode and next start of each task, so that a wrong time zone or
+// mode is noticed before the first run.
+func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
+	byName := make(map[string]schedule.Entry)
+	for _, e := range entries {
+		byName[e.Name] = e
+	}
+	applying := 0
+	for _, t := range a.Tasks {
+		log := a.Log.With(t.logAttrs()...)
+		entry, ok := byName[t.Name()]
+		if !ok {
+			log.Warn("task matches no target and will not run", "patterns", strings.Join(t.Policy.Tasks[0].Targets, ","))
+			continue
+		}
+		attrs := []any{"mode", t.modeName(), "cron", t.Schedule.Cron, "timezone", t.Schedule.Timezone}
+		for _, due := range entry.From(a.Clock.Now().Add(1), 1) {
+			attrs = append(attrs, "next", due.Start.Format(time.RFC3339), "next_utc", due.Start.UTC().Format(time.RFC3339))
+		}
+		level := slog.LevelInfo
+		if warning := t.parsed.Doubt(a.Clock.Now()); warning != "" {
+			level, attrs = slog.LevelWarn, append(attrs, "warning", warning, "at", t.Schedule.At.String())
+		}
+		log.Log(ctx, level, "task scheduled", attrs...)
+		if t.Mode() == connect.Apply {
+			applying++
+		}
+	}
+	a.Log.Info("agent started", "tasks", len(entries), "in_mode_apply", applying)
+}
+
+// logAttrs returns the attributes included in every log record of a task.
+func (t Task) logAttrs() []any {
+	task := t.Policy.Tasks[0]
+	return []any{"policy", t.Policy.Name, "target", t.targetNames(), "task", task.Name, "plugin", task.Plugin}
 }

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"go.uber.org/goleak"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
@@ -21,8 +20,6 @@ import (
 )
 
 var update = flag.Bool("update", false, "update the golden files")
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // checkGolden compares got with a file in testdata.
 func checkGolden(t *testing.T, name, got string) {

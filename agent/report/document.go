@@ -1,7 +1,6 @@
-// tone is the emphasis of a text. It selects the colour in text output.
 package report
 
-// tone says how something is to be read; only text with colour shows it.
+// tone is the emphasis of a text. It selects the colour in text output.
 type tone uint8
 
 const (

@@ -79,9 +79,9 @@ func normaliseTarget(target *record.Target) {
 		target.Actions[i].After = cloneNonNil(target.Actions[i].After)
 	}
 	if target.Need != nil {
-		need := *target.Need
-		need.Steps, need.Rest, need.Hints = cloneNonNil(need.Steps), cloneNonNil(need.Rest), cloneNonNil(need.Hints)
-		target.Need = &need
+		reclaim := *target.Need
+		reclaim.Steps, reclaim.Rest, reclaim.Hints = cloneNonNil(reclaim.Steps), cloneNonNil(reclaim.Rest), cloneNonNil(reclaim.Hints)
+		target.Need = &reclaim
 	}
 	target.Pictures = cloneNonNil(target.Pictures)
 	for i := range target.Pictures {

@@ -114,7 +114,7 @@ func outlooks(t record.Target) []outlook {
 	}
 }
 
-// status reports whether the guarantee is met.
+// status returns the cell that shows whether the guarantee is met.
 func (o outlook) status() cell {
 	guaranteed, expected := recovery.ParseReadiness(o.guaranteed), recovery.ParseReadiness(o.expected.Ready)
 	switch {

@@ -60,3 +60,26 @@ func TestRunHistoryEvictsOldest(t *testing.T) {
 		t.Error("a recorded run was repeated")
 	}
 }
+
+func TestJitter(t *testing.T) {
+	name := Name("nightly", "receivers")
+	if got := Jitter(name, "2026-05-28T02:00", 5*time.Minute); got != 105*time.Second {
+		t.Errorf("jitter changed to %v; agents of different versions would disagree", got)
+	}
+	if got := Jitter(name, "2026-05-28T02:00", 999*time.Millisecond); got != 0 {
+		t.Errorf("less than a second: %v", got)
+	}
+	seen := make(map[time.Duration]int)
+	for day := range 3000 {
+		j := Jitter(name, testStart.AddDate(0, 0, day).Format(nominalKeyLayout), 9*time.Second)
+		if j < 0 || j > 9*time.Second {
+			t.Fatalf("jitter %v", j)
+		}
+		seen[j]++
+	}
+	for j := range 10 {
+		if n := seen[time.Duration(j)*time.Second]; n < 200 || n > 400 {
+			t.Errorf("%d of 3000 wait %d s", n, j)
+		}
+	}
+}

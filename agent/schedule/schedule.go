@@ -60,32 +60,79 @@ func (s Schedule) String() string {
 // Warning returns a warning if the expression is valid but easy to misread, or "".
 func (s Schedule) Warning() string { return s.warning }
 
-// parseZone rejects "" and "Local", which time.LoadLocation treats as UTC and the host's
-// zone.
-func parseZone(name string) (*time.Location, error) {
-	if name == "" || name == "Local" {
-		return nil, fmt.Errorf("invalid time zone %q: use UTC or Area/City, such as Europe/Berlin", name)
-	}
-	zone, err := time.LoadLocation(name)
-	if err != nil {
-		return nil, fmt.Errorf("unknown time zone %q: %w", name, err)
-	}
-	return zone, nil
+// Occurrence is one scheduled time of a schedule.
+type Occurrence struct {
+	// At is the time in the schedule's zone, without jitter.
+	At time.Time
+	// Key identifies the occurrence by its wall-clock time. It is unique within the
+	// schedule and the same on every agent, so the ledger uses it to claim runs. With
+	// fixed hours it is the nominal time ("2026-03-29T02:30", even if the clock skipped
+	// from 02:00 to 03:00). On elapsed time it includes the offset
+	// ("2026-10-25T02:30:00+02:00").
+	Key string
 }
 
-// parseEvery parses "@every 90m". The library would accept zero and negative intervals
-// and run them every second.
-func parseEvery(expression string) (rule, error) {
-	text := strings.TrimSpace(strings.TrimPrefix(expression, "@every"))
-	interval, err := time.ParseDuration(text)
-	if err != nil {
-		return nil, fmt.Errorf("@every %q: %w", text, err)
+// The range of years that a key can represent.
+const (
+	firstYear = 1
+	lastYear  = 9998
+)
+
+// Next returns the first occurrence after the given time. It returns false for the zero
+// Schedule and for times beyond the year 9998.
+//
+// Occurrences strictly increase. All scheduled times within a clock gap, and one at its
+// end, are therefore merged into one occurrence with the key of the last.
+func (s Schedule) Next(after time.Time) (Occurrence, bool) {
+	switch year := after.Year(); {
+	case s.rule == nil || year > lastYear:
+		return Occurrence{}, false
+	case year < firstYear:
+		after = time.Time{}
 	}
-	if interval < minInterval {
-		return nil, fmt.Errorf("@every %s: the interval must be at least %s", text, minInterval)
+	return s.rule.next(after, s.zone)
+}
+
+// century bounds the search window that Missed doubles.
+const century = 100 * 366 * 24 * time.Hour
+
+// Missed returns the newest occurrences after last and up to now, oldest first. It
+// returns at most limit of them, or 1 if limit is lower. more reports whether there were
+// older ones.
+//
+// Its running time depends on limit, not on how long ago last was.
+func (s Schedule) Missed(last, now time.Time, limit int) (missed []Occurrence, more bool) {
+	limit = max(limit, 1)
+	for span := time.Duration(limit) * minInterval; ; span *= 2 {
+		from := now.Add(-span)
+		all := span > century || !from.After(last)
+		if all {
+			from = last
+		}
+		missed, more = s.newest(from, now, limit)
+		if all || len(missed) == limit {
+			break
+		}
 	}
-	if interval%time.Second != 0 {
-		return nil, fmt.Errorf("@every %s: fractions of a second are not supported", text)
+	if len(missed) > 0 && !more {
+		first, _ := s.Next(last)
+		more = first.At.Before(missed[0].At)
 	}
-	return fixedInterval{interval}, nil
+	return missed, more
+}
+
+// newest returns the last limit occurrences between from and to, and whether there were
+// more.
+func (s Schedule) newest(from, to time.Time, limit int) (kept []Occurrence, more bool) {
+	for {
+		f, ok := s.Next(from)
+		if !ok || f.At.After(to) {
+			return kept, more
+		}
+		if len(kept) == limit {
+			kept, more = append(kept[:0], kept[1:]...), true
+		}
+		kept = append(kept, f)
+		from = f.At
+	}
 }

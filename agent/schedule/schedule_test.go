@@ -1,145 +1,197 @@
 package schedule
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
 )
 
-// testStart is a Wednesday.
-var testStart = time.Date(2026, 5, 27, 1, 0, 0, 0, time.UTC)
+func mustParse(t rapid.TB, expression, zone string) Schedule {
+	t.Helper()
+	s, err := Parse(expression, zone)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
 
-func TestParseNext(t *testing.T) {
-	tests := []struct{ expression, zone, next string }{
-		{"0 2 * * *", "UTC", "2026-05-27T02:00:00Z"},
-		{"  0\t2 * *  * ", "UTC", "2026-05-27T02:00:00Z"},
-		{"0 2 * * *", "Europe/Berlin", "2026-05-28T02:00:00+02:00"},
-		{"*/15 * * * *", "UTC", "2026-05-27T01:15:00Z"},
-		{"30/10 4 * * *", "UTC", "2026-05-27T04:30:00Z"},
-		{"0 3 * * 7", "UTC", "2026-05-31T03:00:00Z"},
-		{"0 3 * * 0", "UTC", "2026-05-31T03:00:00Z"},
-		{"0 3 * * FRI-SUN", "UTC", "2026-05-29T03:00:00Z"},
-		{"0 3 * * 5-7", "UTC", "2026-05-29T03:00:00Z"},
-		{"0 3 * jun ?", "UTC", "2026-06-01T03:00:00Z"},
-		{"0 0 29 2 *", "UTC", "2028-02-29T00:00:00Z"}, // valid in leap years
-		{"0 0 30 2 1", "UTC", "2027-02-01T00:00:00Z"}, // Mondays in February still match
-		{"@daily", "UTC", "2026-05-28T00:00:00Z"},
-		{"@weekly", "UTC", "2026-05-31T00:00:00Z"},
-		{"@every 90m", "UTC", "2026-05-27T01:30:00Z"}, // 16 a day since 1970
+func mustParseTime(t *testing.T, text string) time.Time {
+	t.Helper()
+	m, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestNextAcrossClockChanges(t *testing.T) {
+	tests := []struct {
+		name, expression, zone, from string
+		want                         []string // time and key
+	}{
+		{"a gap", "30 2 * * *", "Europe/Berlin", "2026-03-28T12:00:00Z",
+			[]string{"2026-03-29T03:00:00+02:00 2026-03-29T02:30", "2026-03-30T02:30:00+02:00 2026-03-30T02:30"}},
+		{"a repeated hour", "30 2 * * *", "Europe/Berlin", "2026-10-24T12:00:00Z",
+			[]string{"2026-10-25T02:30:00+02:00 2026-10-25T02:30", "2026-10-26T02:30:00+01:00 2026-10-26T02:30"}},
+		{"starting in the second pass", "30 2 * * *", "Europe/Berlin", "2026-10-25T01:10:00Z",
+			[]string{"2026-10-26T02:30:00+01:00 2026-10-26T02:30"}},
+		{"a midnight that does not exist", "0 0 * * *", "America/Santiago", "2026-09-05T12:00:00Z",
+			[]string{"2026-09-06T01:00:00-03:00 2026-09-06T00:00", "2026-09-07T00:00:00-03:00 2026-09-07T00:00"}},
+		{"several in a gap, and one at its end", "*/20 2,3 * * *", "Europe/Berlin", "2026-03-28T23:00:00Z",
+			[]string{"2026-03-29T03:00:00+02:00 2026-03-29T03:00", "2026-03-29T03:20:00+02:00 2026-03-29T03:20"}},
+		{"half an hour", "15 2 * * *", "Australia/Lord_Howe", "2026-10-03T00:00:00Z",
+			[]string{"2026-10-04T02:30:00+11:00 2026-10-04T02:15", "2026-10-05T02:15:00+11:00 2026-10-05T02:15"}},
+		{"a skipped day", "30 2 * * *", "Pacific/Apia", "2011-12-29T22:00:00Z",
+			[]string{"2011-12-31T00:00:00+14:00 2011-12-30T02:30", "2011-12-31T02:30:00+14:00 2011-12-31T02:30"}},
+		{"elapsed over a gap", "30 */1 * * *", "Europe/Berlin", "2026-03-29T00:00:00Z",
+			[]string{"2026-03-29T01:30:00+01:00 2026-03-29T01:30:00+01:00", "2026-03-29T03:30:00+02:00 2026-03-29T03:30:00+02:00"}},
+		{"elapsed in both passes", "30 * * * *", "Europe/Berlin", "2026-10-25T00:00:00Z",
+			[]string{"2026-10-25T02:30:00+02:00 2026-10-25T02:30:00+02:00", "2026-10-25T02:30:00+01:00 2026-10-25T02:30:00+01:00"}},
+		{"elapsed, at the change itself", "0 */2 * * *", "Europe/Berlin", "2026-10-24T23:00:00Z",
+			[]string{"2026-10-25T02:00:00+02:00 2026-10-25T02:00:00+02:00", "2026-10-25T02:00:00+01:00 2026-10-25T02:00:00+01:00"}},
+		{"an interval ignores clock changes", "@every 1h", "Europe/Berlin", "2026-10-25T00:30:00Z",
+			[]string{"2026-10-25T02:00:00+01:00 2026-10-25T02:00:00+01:00", "2026-10-25T03:00:00+01:00 2026-10-25T03:00:00+01:00"}},
 	}
 	for _, test := range tests {
-		s, err := Parse(test.expression, test.zone)
-		if err != nil {
-			t.Errorf("Parse(%q, %q): %v", test.expression, test.zone, err)
+		s := mustParse(t, test.expression, test.zone)
+		var got []string
+		at := mustParseTime(t, test.from)
+		for range test.want {
+			f, _ := s.Next(at)
+			got = append(got, f.At.Format(time.RFC3339)+" "+f.Key)
+			at = f.At
+		}
+		if diff := cmp.Diff(test.want, got); diff != "" {
+			t.Errorf("%s: %s (-want +got):\n%s", test.name, s, diff)
+		}
+	}
+}
+
+func TestZeroSchedule(t *testing.T) {
+	var s Schedule
+	if f, ok := s.Next(testStart); ok || s.String() != "never" {
+		t.Errorf("the zero schedule has occurrence %v and string %q", f, s)
+	}
+	if missed, more := s.Missed(testStart, testStart.AddDate(1, 0, 0), 10); missed != nil || more {
+		t.Errorf("the zero schedule missed %v", missed)
+	}
+}
+
+// 2100 is not a leap year, so from March 2096 the next 29 February is eight years away,
+// beyond the library's search limit.
+func TestLeapDayAround2100(t *testing.T) {
+	f, _ := mustParse(t, "0 0 29 2 *", "UTC").Next(time.Date(2096, 3, 1, 0, 0, 0, 0, time.UTC))
+	if got := f.At.Format(time.DateOnly); got != "2104-02-29" {
+		t.Errorf("next run %s, want 2104-02-29", got)
+	}
+}
+
+func TestYearLimits(t *testing.T) {
+	s := mustParse(t, "0 2 * * *", "Europe/Berlin")
+	if f, ok := s.Next(time.Date(-5000, 1, 1, 0, 0, 0, 0, time.UTC)); !ok || f.At.Year() != 1 {
+		t.Errorf("before all years: %v", f)
+	}
+	if f, ok := s.Next(time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)); ok {
+		t.Errorf("after all years: %v", f)
+	}
+}
+
+// drawExpression generates a five-field expression, with a fixed hour if fixed is set.
+func drawExpression(t *rapid.T, fixed bool) string {
+	parts := make([]string, len(fields))
+	for i, f := range fields {
+		if star := rapid.Bool().Draw(t, "star"); star && !(fixed && i == hour) {
+			parts[i] = "*"
 			continue
 		}
-		if f, ok := s.Next(testStart); !ok || f.At.Format(time.RFC3339) != test.next {
-			t.Errorf("%s: next run %v, want %s", s, f, test.next)
-		}
+		parts[i] = valueSet{bits: 1 << rapid.IntRange(f.low, f.high).Draw(t, f.name)}.String()
 	}
+	return strings.Join(parts, " ")
 }
 
-func TestParseErrors(t *testing.T) {
-	tests := []struct{ expression, zone, want string }{
-		{"", "UTC", "empty"},
-		{" ", "UTC", "empty"},
-		{"TZ=UTC", "UTC", "timezone ="}, // these four make the library panic
-		{"CRON_TZ=Europe/Berlin", "UTC", "timezone ="},
-		{"TZ=", "UTC", "timezone ="},
-		{"TZ=0", "UTC", "timezone ="},
-		{"CRON_TZ=UTC 0 2 * * *", "UTC", "timezone ="},
-		{"@every -5m", "UTC", "at least 1m0s"},
-		{"@every 0s", "UTC", "at least 1m0s"},
-		{"@every 500ms", "UTC", "at least 1m0s"},
-		{"@every 90.5s", "UTC", "fractions"},
-		{"@every", "UTC", "invalid duration"},
-		{"@every 1d", "UTC", "unknown unit"},
-		{"@reboot", "UTC", "unknown macro"},
-		{"0 0 30 2 *", "UTC", "day of month 30 never occurs in month 2"},
-		{"0 0 31 4 *", "UTC", "day of month 31 never occurs in month 4"},
-		{"0 0 31 4,6,9,11 *", "UTC", "never occurs"},
-		{"*/90 * * * *", "UTC", "step 90 does not fit between 0 and 59"},
-		{"*/60 * * * *", "UTC", "step 60 does not fit"},
-		{"10-20/15 * * * *", "UTC", "step 15 does not fit"},
-		{"*/0 * * * *", "UTC", "step 0 does not fit"},
-		{"*/-1 * * * *", "UTC", "not a whole number"},
-		{"0/ * * * *", "UTC", "not a whole number"},
-		{"0 2 * *", "UTC", "got 4"},
-		{"0 0 2 * * *", "UTC", "got 6"},
-		{"60 2 * * *", "UTC", `minute "60": 60 is not between 0 and 59`},
-		{"0 24 * * *", "UTC", "hour"},
-		{"0 0 0 * *", "UTC", "day of month"},
-		{"0 0 * 13 *", "UTC", "month"},
-		{"0 0 * * 8", "UTC", "8 is not between 0 and 7"},
-		{"0 20-4 * * *", "UTC", "is reversed"},
-		{"1,,2 * * * *", "UTC", "not a number"},
-		{", * * * *", "UTC", "not a number"},
-		{"+5 * * * *", "UTC", "not a number"},
-		{"? * * * *", "UTC", "not a number"},
-		{"0 0 L * *", "UTC", "not supported"},
-		{"0 0 * * 5#3", "UTC", "not supported"},
-		{"H H * * *", "UTC", "not supported"},
-		{"0 0 99999999999999999999 * *", "UTC", "not a number"},
-		{"0 2 * * *", "", "invalid time zone"},
-		{"0 2 * * *", "Local", "invalid time zone"},
-		{"0 2 * * *", "Europe/Berlni", "unknown time zone"},
-		{"0 2 * * *", "../../etc/passwd", "unknown time zone"},
-	}
-	for _, test := range tests {
-		s, err := Parse(test.expression, test.zone)
-		if err == nil || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("Parse(%q, %q) = %v, %v; want an error with %q", test.expression, test.zone, s, err, test.want)
-		}
-	}
-}
-
-func TestWarning(t *testing.T) {
-	for expression, warns := range map[string]bool{
-		"0 3 13 * 5":  true,
-		"0 3 */2 * 5": true, // the library treats */2 as a restriction
-		"0 3 13 * *":  false,
-		"0 3 * * 5":   false,
-		"0 3 13 * ?":  false,
-	} {
-		s, err := Parse(expression, "UTC")
+// Every valid schedule has an endless series of increasing occurrences with unique keys.
+func TestNextIncreases(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		expression := drawExpression(t, false)
+		s, err := Parse(expression, rapid.SampledFrom(oracleZones).Draw(t, "zone"))
 		if err != nil {
-			t.Fatal(err)
+			if !strings.Contains(err.Error(), "never occurs") {
+				t.Fatalf("%s: %v", expression, err)
+			}
+			return
 		}
-		if got := strings.Contains(s.Warning(), " OR "); got != warns {
-			t.Errorf("%s: warning %q, want one: %v", s, s.Warning(), warns)
+		at := time.Unix(rapid.Int64Range(0, 4e9).Draw(t, "start"), rapid.Int64Range(0, 999_999_999).Draw(t, "nanosecond"))
+		keys := make(map[string]bool)
+		for range 200 {
+			f, ok := s.Next(at)
+			if !ok || !f.At.After(at) {
+				t.Fatalf("%s: Next(%v) = %v", s, at, f)
+			}
+			if keys[f.Key] {
+				t.Fatalf("%s: duplicate key %s", s, f.Key)
+			}
+			keys[f.Key] = true
+			// Any time before the occurrence gives the same result.
+			between := at.Add(time.Duration(rapid.Int64Range(0, int64(f.At.Sub(at))-1).Draw(t, "between")))
+			if repeated, _ := s.Next(between); repeated != f {
+				t.Fatalf("%s: Next(%v) = %v, but Next(%v) = %v", s, at, f, between, repeated)
+			}
+			at = f.At
 		}
-	}
+	})
 }
 
-func FuzzParse(f *testing.F) {
-	for _, seed := range []string{"0 2 * * *", "TZ=UTC", "CRON_TZ=", "@every -5m", "*/90 * * * *", "0 0 30 2 *", "1,2-5/2 * ? jan-mar 5-7", "@daily"} {
-		f.Add(seed, "Europe/Berlin", int64(1774742400))
-	}
-	f.Add("0 0 * * *", "America/Santiago", int64(0))
-	f.Add("*/7 */5 29 2 *", "Pacific/Apia", int64(4e9))
-	f.Add("30 2 31 12 ?", "Africa/Casablanca", int64(-62135596800))
-	f.Add("@every 2562047h", "UTC", int64(-1<<62))
-	f.Fuzz(func(t *testing.T, expression, zone string, second int64) {
-		s, err := Parse(expression, zone)
+// A daily schedule runs exactly once on each calendar day.
+func TestOnceADay(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		hour, minute := rapid.IntRange(0, 23).Draw(t, "hour"), rapid.IntRange(0, 59).Draw(t, "minute")
+		s := mustParse(t, fmt.Sprintf("%d %d * * *", minute, hour), rapid.SampledFrom(oracleZones).Draw(t, "zone"))
+		day := time.Date(rapid.IntRange(2015, 2027).Draw(t, "year"), 1, 1, 0, 0, 0, 0, time.UTC)
+		at := time.Date(day.Year()-1, 12, 31, 23, 59, 0, 0, s.zone)
+		for range 366 {
+			f, _ := s.Next(at)
+			want := day.Add(time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute).Format(nominalKeyLayout)
+			if f.Key != want || f.At.Format(time.DateOnly) != want[:10] || f.At.Format(nominalKeyLayout) < want {
+				t.Fatalf("%s: Next(%v) = %v, want %s", s, at, f, want)
+			}
+			at, day = f.At, day.AddDate(0, 0, 1)
+		}
+	})
+}
+
+// Missed returns the tail of the sequence that Next produces.
+func TestMissed(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s, err := Parse(drawExpression(t, rapid.Bool().Draw(t, "fixed")), rapid.SampledFrom(oracleZones).Draw(t, "zone"))
 		if err != nil {
 			return
 		}
-		if repeated, err := Parse(s.expression, zone); err != nil || repeated.String() != s.String() {
-			t.Errorf("%q does not round-trip: %v, %v", s, repeated, err)
+		last := time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "last"), 0)
+		now := last.Add(time.Duration(rapid.IntRange(-10, 5000).Draw(t, "minutes")) * time.Minute)
+		limit := rapid.IntRange(1, 50).Draw(t, "limit")
+		var all []Occurrence
+		for f, _ := s.Next(last); !f.At.After(now); f, _ = s.Next(f.At) {
+			all = append(all, f)
 		}
-		after := time.Unix(second, 0)
-		for range 3 {
-			f, ok := s.Next(after)
-			if !ok {
-				if after.Year() <= lastYear {
-					t.Errorf("Parse(%q, %q) succeeded, but there is no occurrence after %v", expression, zone, after)
-				}
-				return
-			}
-			if !f.At.After(after) {
-				t.Fatalf("Parse(%q, %q): Next(%v) = %v", expression, zone, after, f)
-			}
-			after = f.At
+		want := all[max(0, len(all)-limit):]
+		got, more := s.Missed(last, now, limit)
+		if !slices.Equal(got, want) || more != (len(all) > limit) {
+			t.Fatalf("%s: %d missed of %d since %v, more %v; want %d", s, len(got), len(all), last, more, len(want))
 		}
 	})
+}
+
+// Missed handles a gap of 2,000 years without iterating over it.
+func TestMissedLongGap(t *testing.T) {
+	for _, expression := range []string{"* * * * *", "0 2 * * *", "0 0 29 2 *", "@every 1m"} {
+		missed, more := mustParse(t, expression, "Europe/Berlin").Missed(time.Time{}, testStart, 3)
+		if len(missed) != 3 || !more || missed[2].At.After(testStart) {
+			t.Errorf("%s: %v, more %v", expression, missed, more)
+		}
+	}
 }

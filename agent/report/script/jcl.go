@@ -15,7 +15,7 @@ import (
 
 // On z/OS a script is a file of jobs: MQSC commands run under CSQUTIL, IDCAMS statements
 // under IDCAMS, and DFSMShsm commands under TSO.
-//
+
 // jclWidth is the maximum line length. Of the 80 columns of a record, CSQUTIL and IDCAMS
 // read 72 and JCL reads 71.
 const jclWidth = 71

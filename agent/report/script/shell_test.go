@@ -23,8 +23,8 @@ type shellEnv struct {
 
 func newShellEnv(t *testing.T) shellEnv {
 	t.Helper()
-	folder := filepath.Join(t.TempDir(), "with blanks")
-	e := shellEnv{t, folder, filepath.Join(folder, "log", "active"), filepath.Join(folder, "bin")}
+	root := filepath.Join(t.TempDir(), "with blanks")
+	e := shellEnv{t, root, filepath.Join(root, "log", "active"), filepath.Join(root, "bin")}
 	for _, dir := range []string{e.log, e.bin} {
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			t.Fatal(err)

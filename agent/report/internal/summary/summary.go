@@ -96,9 +96,9 @@ func RecoveryPoints(target record.Target) []NamedPoint {
 	if mq.Platform(target.Platform) == mq.ZOS {
 		points = points[:1]
 	}
-	for _, need := range rec.Needs {
-		if (rec.Restart == nil || *rec.Restart != need) && (rec.Media == nil || *rec.Media != need) {
-			points = append(points, NamedPoint{need.Kind, &need})
+	for _, required := range rec.Needs {
+		if (rec.Restart == nil || *rec.Restart != required) && (rec.Media == nil || *rec.Media != required) {
+			points = append(points, NamedPoint{required.Kind, &required})
 		}
 	}
 	return points

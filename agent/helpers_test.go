@@ -15,11 +15,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.uber.org/goleak"
+
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
+	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -221,3 +224,19 @@ func ledgerRows(t *testing.T, db *ledger.Ledger, target string) []string {
 	}
 	return lines
 }
+
+// fakeLedger is a read-only Ledger with fixed rows by target.
+type fakeLedger map[string][]ledger.Fired
+
+func (s fakeLedger) Firings(_ context.Context, target, _ string, _ int) ([]ledger.Fired, error) {
+	rows, ok := s[target]
+	if !ok {
+		return nil, errors.New("the disk is gone")
+	}
+	return rows, nil
+}
+func (fakeLedger) Missed(context.Context, ledger.Firing, string) error {
+	return errors.New("the disk is gone")
+}
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -1,6 +1,9 @@
 package schedule
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // lateTolerance is how late a run may start and still count as on time. It allows for
 // [pollInterval].
@@ -50,16 +53,16 @@ func (state *entryState) rewind(now time.Time) {
 func (state *entryState) findNext() {
 	state.next = nil
 	for {
-		f, ok := state.Schedule.Next(state.handled)
+		o, ok := state.Schedule.Next(state.handled)
 		if !ok {
 			return
 		}
-		if repeated, ok := state.history.resolve(f, state.repeats()); ok {
+		if repeated, ok := state.history.resolve(o, state.repeats()); ok {
 			due := state.withJitter(repeated)
 			state.next = &due
 			return
 		}
-		state.handled = f.At
+		state.handled = o.At
 	}
 }
 
@@ -72,8 +75,8 @@ func (state *entryState) takeDue(now time.Time) (due []Due, more bool) {
 		return nil, false
 	}
 	missed, more := state.Schedule.Missed(state.handled, now, maxListed)
-	for _, f := range missed {
-		repeated, ok := state.history.resolve(f, state.repeats())
+	for _, o := range missed {
+		repeated, ok := state.history.resolve(o, state.repeats())
 		if ok {
 			d := state.withJitter(repeated)
 			if d.Start.After(now) {
@@ -81,8 +84,46 @@ func (state *entryState) takeDue(now time.Time) (due []Due, more bool) {
 			}
 			due = append(due, d)
 		}
-		state.handled = f.At
+		state.handled = o.At
 	}
 	state.findNext()
 	return due, more
+}
+
+// historySize is the number of runs per entry that are recognized after the clock is set
+// back: three years of nightly runs, or 17 hours at one per minute.
+const historySize = 1024
+
+// runHistory records the scheduled times of an entry's latest runs. When the clock is set
+// back, times recur and are treated like a repeated DST hour: a fixed-hour schedule does
+// not run again, and an elapsed-time schedule runs again under a new key. (The cron
+// library does not run at all until the clock has caught up; see its issue 480.)
+type runHistory struct {
+	counts map[int64]int // number of runs by Unix time
+	order  []int64       // oldest first
+}
+
+func (h *runHistory) add(at time.Time) {
+	if h.counts == nil {
+		h.counts = make(map[int64]int)
+	}
+	second := at.Unix()
+	if h.counts[second]++; h.counts[second] > 1 {
+		return
+	}
+	if h.order = append(h.order, second); len(h.order) > historySize {
+		delete(h.counts, h.order[0])
+		h.order = h.order[1:]
+	}
+}
+
+// resolve returns the occurrence unchanged if it has not run yet. Otherwise it adds a
+// repeat count to the key and reports whether the occurrence should run again.
+func (h *runHistory) resolve(o Occurrence, repeats bool) (Occurrence, bool) {
+	times := h.counts[o.At.Unix()]
+	if times == 0 {
+		return o, true
+	}
+	o.Key = fmt.Sprintf("%s#%d", o.Key, times+1)
+	return o, repeats
 }

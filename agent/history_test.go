@@ -1,8 +1,6 @@
 package agent
 
 import (
-	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -39,20 +37,6 @@ func TestHandledUntil(t *testing.T) {
 			t.Errorf("%s %s: %s never ended, and %s is next", expression, zone, occurrence.Key, again.Key)
 		}
 	})
-}
-
-// fakeLedger is a read-only Ledger with fixed rows by target.
-type fakeLedger map[string][]ledger.Fired
-
-func (s fakeLedger) Firings(_ context.Context, target, _ string, _ int) ([]ledger.Fired, error) {
-	rows, ok := s[target]
-	if !ok {
-		return nil, errors.New("the disk is gone")
-	}
-	return rows, nil
-}
-func (fakeLedger) Missed(context.Context, ledger.Firing, string) error {
-	return errors.New("the disk is gone")
 }
 
 func TestLoadHistory(t *testing.T) {

@@ -1,3 +1,0 @@
-package agent
-
-import _ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
