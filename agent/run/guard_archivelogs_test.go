@@ -108,7 +108,7 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 			g.scratch(g.archiveLog("QMBK", 2, 4))
 		}},
 		{name: "failed structure", policy: "delete", number: 1, want: "APP1", prepare: func(g *groupSite) { g.fault("QSG1", "fail-structure", "APP1") }},
-		{name: "not expired", policy: "delete", retention: 30, number: 1, want: "may be deleted from 2026-07-01"},
+		{name: "not expired", policy: "delete", retention: 30, number: 1, want: "retained until 2026-07-01"},
 		{name: "migration before expiry", policy: "migrate", retention: 30, number: 1, prepare: func(g *groupSite) {
 			g.constrain(Binding{Policy: "nightly", Promise: conservative})
 		}},
