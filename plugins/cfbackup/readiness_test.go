@@ -126,7 +126,7 @@ func TestReadiness(t *testing.T) {
 		"the print is older than the log": {func(g *zos.Group, _ *zos.Structure) {
 			end := currentLog(g.Members[0].BSDS).End
 			g.Members[0].Log.Latest, _ = end.Add(1 << 20)
-		}, notKnown, "ends before that"},
+		}, notKnown, "ends earlier"},
 		"no clock": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, notKnown, "age of its backup"},
 		"a backup in the future": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.EndedAt = mq.Stamp{Time: s.Backup.EndedAt.Add(day)}
@@ -260,7 +260,7 @@ func TestRecoverFailed(t *testing.T) {
 		"succeeded earlier":    {line("01:58:01.10", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed") + line("01:59:30.00", failed), "not known", "CSQE158E"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan := planText(t, exampleText(t, ">>> SYSLOG QMA1   # messages that nobody asked for\n", ">>> SYSLOG QMA1   # messages that nobody asked for\n"+test.log), withBackupMember(nil))
+			plan := planText(t, exampleText(t, ">>> SYSLOG QMA1   # unsolicited messages\n", ">>> SYSLOG QMA1   # unsolicited messages\n"+test.log), withBackupMember(nil))
 			s := findObject(t, plan, kindStructure, "APPSTR1")
 			if s.Verdict != test.verdict || test.reason != "" && !strings.Contains(s.Reason, test.reason) {
 				t.Errorf("%s: %s", s.Verdict, s.Reason)

@@ -11,7 +11,7 @@ import (
 )
 
 // syslogHeader starts QMA1's SYSLOG block in the example.
-const syslogHeader = ">>> SYSLOG QMA1   # messages that nobody asked for\n"
+const syslogHeader = ">>> SYSLOG QMA1   # unsolicited messages\n"
 
 // exampleWithMessage returns the example with an extra message in QMA1's SYSLOG.
 func exampleWithMessage(t *testing.T, message string) string {

@@ -147,7 +147,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 		"migrated":              {func(e *idcams.NonVSAM) { e.Volumes[0].Serial = "MIGRAT" }, false, recovery.Delete, "not-needed", "without recalling"},
 		"migrated to tape":      {func(e *idcams.NonVSAM) { e.Volumes[0] = idcams.Volume{Serial: "MIGRAT", Device: "78048083"} }, false, recovery.Delete, "not-needed", "without recalling"},
 		"expired today":         {func(e *idcams.NonVSAM) { e.Expiration = until(today) }, false, recovery.Delete, "not-needed", ""},
-		"expires tomorrow":      {func(e *idcams.NonVSAM) { e.Expiration = until(today.AddDate(0, 0, 1)) }, false, recovery.Keep, archives.ReasonRetained, "from 2026-05-29 on"},
+		"expires tomorrow":      {func(e *idcams.NonVSAM) { e.Expiration = until(today.AddDate(0, 0, 1)) }, false, recovery.Keep, archives.ReasonRetained, "until 2026-05-29"},
 		"never expires":         {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true, Never: true} }, false, recovery.Keep, archives.ReasonRetained, "it never expires"},
 		"expiration unknown":    {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{} }, false, recovery.Keep, archives.ReasonRetentionUnknown, ""},
 		"migrated and retained": {func(e *idcams.NonVSAM) { e.Volumes[0].Serial, e.Expiration = "MIGRAT", until(today.AddDate(1, 0, 0)) }, false, recovery.Keep, archives.ReasonRetained, ""},
