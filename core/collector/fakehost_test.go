@@ -71,10 +71,10 @@ func newFakeHost(t *testing.T, manager string) *fakeHost {
 	s.setResponse("DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8147E: IBM MQ object * not found.\n", 10)
 	s.setResponse("DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I: Syntax error detected at or near end of command segment below:-\n", 10)
 	s.fakeCommand("runmqsc", `[ "$1" = '`+manager+`' ] || exit 20
-read -r asked
-[ -f "`+s.responseDir()+`/$asked" ] || exit 20
-cat "`+s.responseDir()+`/$asked"
-exit "$(cat "`+s.responseDir()+`/$asked.status")"
+read -r command
+[ -f "`+s.responseDir()+`/$command" ] || exit 20
+cat "`+s.responseDir()+`/$command"
+exit "$(cat "`+s.responseDir()+`/$command.status")"
 `)
 	s.fakeCommand("dspmq", "echo 'QMNAME("+manager+")  STATUS(Running)'\n")
 	s.fakeCommand("dspmqinf", "echo 'AMQ7272E: no'; exit 72\n")

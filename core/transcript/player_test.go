@@ -302,7 +302,7 @@ x
 >>> ERROR MQSC QM1: DISPLAY QMSTATUS
 connection lost
 >>> ERROR MQSC QM1: DISPLAY QMSTATUS
-no answer within 1s: MQSC QM1: DISPLAY QMSTATUS
+timed out after 1s: MQSC QM1: DISPLAY QMSTATUS
 `
 	if diff := cmp.Diff(want, canonicalText(t, r.Transcript())); diff != "" {
 		t.Error(diff)

@@ -2,38 +2,38 @@
 # mqhk collector for Multiplatforms
 # queue manager  QM1
 #
-# Writes a transcript, the questions and answers of which mqhk makes a
-# plan, to
+# Writes a transcript (the queries and responses that mqhk needs for a
+# plan) to
 #    mqhk-QM1.mqt
-# It only reads. That file is all it changes, and it must not exist yet:
-# where there is one already the script ends with an error.
+# The script is read-only apart from that file. If the file already
+# exists, the script fails.
 #
-# Step 1: run this script on the host on which the queue manager runs
-#   as a user of the group mqm, best as mqm itself. It needs no root:
+# Step 1: run this script on the queue manager's host
+#   Use a member of group mqm, preferably mqm itself. Root is not needed:
 #     . /opt/mqm/bin/setmqenv -m QM1    # or your own installation
 #     sh qm1.sh
-#   It runs with the sh of Linux and AIX, and asks nothing but displays.
-#   No command gets more than 60 seconds; MQHK_SECONDS=300 gives more.
+#   It works with sh on Linux and AIX and sends only display commands.
+#   Each command times out after 60 seconds; set MQHK_SECONDS to change that.
 #
-# Step 2: read the file, then mail or copy it as UTF-8
-#   It holds no message data. It holds names of queues, applications,
-#   users and hosts: mqhk can replace them (docs/transcript.md).
+# Step 2: review the file, then mail or copy it as UTF-8
+#   It contains no message data. It contains names of queues, applications,
+#   users and hosts, which mqhk can anonymise (docs/transcript.md).
 #
-# What it needs
-#   runmqsc       connect, inquire and display authority to the queue
-#                 manager, display to its queues; or the group mqm
-#   files         read qm.ini, list the directory of the extents and the
-#                 one above it
-#   A question that fails becomes an ERROR block, is named at the end, and
-#   the script goes on. It ends with 1 where nothing of all that a plan is
-#   made of was learned: neither the recovery points, nor qm.ini, nor the
-#   extents. What it wrote then is of use only to see why.
+# Required authority
+#   runmqsc       connect, inquire and display on the queue manager and
+#                 display on its queues, or membership of group mqm
+#   files         read qm.ini; list the extent directory and its parent
 #
-# Not verified on a system
-#   AIX: without stat, perl gives the times and owners of the extents;
-#     without both, ls gives no times
-#   the exit statuses of runmqsc: other than 0 is an error, unless AMQ8147
-#     says that there are none
+# Errors
+#   A failed query is reported and recorded as an ERROR block, and the
+#   script continues. The exit status is 1 if neither the recovery points,
+#   qm.ini nor the extents could be read; the file then only shows why.
+#
+# Not verified on a real system
+#   AIX: without stat, perl supplies the times and owners of extents;
+#     without both, ls is used and times are missing
+#   runmqsc: a non-zero exit status is an error, unless AMQ8147 reports
+#     that no objects match
 
 LC_ALL=C
 export LC_ALL
@@ -41,19 +41,19 @@ PATH=$PATH:/opt/mqm/bin:/usr/mqm/bin
 export PATH
 umask 077
 set -u
-set -C # never writes over a file
+set -C # never overwrite a file
 
 QM=QM1
 OUT=mqhk-QM1.mqt
 ROOT=/var/mqm
-FOLDER=QM1 # as the queue manager's folders are likely called
+QMDIR=QM1 # default name of the queue manager's directories
 SECONDS_EACH=${MQHK_SECONDS:-60}
 NEWLINE='
 '
 
 # ---- running a command with a time limit
 
-# Both forms of timeout that are in use; AIX has none.
+# Detect either common form of timeout. AIX has neither.
 LIMIT=
 if timeout -k 10 5 true >/dev/null 2>&1; then
 	LIMIT="timeout -k 10 $SECONDS_EACH"
@@ -61,18 +61,18 @@ elif timeout 5 true >/dev/null 2>&1; then
 	LIMIT="timeout $SECONDS_EACH"
 fi
 
-# limited runs a command; its input is what the function is given.
-limited() {
+# run_limited runs a command with a timeout, passing stdin through.
+run_limited() {
 	if [ -n "$LIMIT" ]; then
 		# shellcheck disable=SC2086 # several words
 		$LIMIT "$@"
 	else
-		watched "$@" 3<&0
+		run_watched "$@" 3<&0
 	fi
 }
 
-# watched does without timeout: a second process looks every second.
-watched() {
+# run_watched emulates timeout with a watchdog process that polls every second.
+run_watched() {
 	"$@" <&3 3<&- &
 	watched_pid=$!
 	(
@@ -89,36 +89,36 @@ watched() {
 
 # ---- writing blocks
 
-# written ends the script when the file could not be written: a part of a
-# transcript is none.
-written() {
+# check_write STATUS exits after a write error, since a partial transcript
+# is unusable.
+check_write() {
 	[ "$1" -eq 0 ] && return
-	echo "mqhk collector: $OUT could not be written and is of no use" >&2
+	echo "mqhk collector: cannot write $OUT; discard the file" >&2
 	exit 1
 }
 
-# iconv is believed where it tells good UTF-8 from bad.
+# Use iconv only if it can distinguish valid from invalid UTF-8.
 UTF8=no
 if printf '\303\244' | iconv -f UTF-8 -t UTF-8 >/dev/null 2>&1 &&
 	! printf '\344\344' | iconv -f UTF-8 -t UTF-8 >/dev/null 2>&1; then
 	UTF8=yes
 fi
 
-# plain tells whether what comes in can stand as text.
-plain() {
-	odd=$(tr -d '\011\012\015\040-\176' | {
+# is_text tests that stdin has no control characters or undecodable bytes.
+is_text() {
+	invalid=$(tr -d '\011\012\015\040-\176' | {
 		if [ "$UTF8" = yes ]; then tr -d '\200-\377'; else cat; fi
 	} | wc -c)
-	[ "${odd##* }" -eq 0 ]
+	[ "${invalid##* }" -eq 0 ]
 }
 
-# utf8 tells whether what comes in is UTF-8, or ASCII where nobody can tell.
-utf8() {
+# is_utf8 tests that stdin is UTF-8. Without iconv, is_text allows only ASCII.
+is_utf8() {
 	[ "$UTF8" != yes ] || iconv -f UTF-8 -t UTF-8 >/dev/null 2>&1
 }
 
-# packed writes BASE64.
-packed() {
+# to_base64 encodes stdin as BASE64.
+to_base64() {
 	if printf x | base64 >/dev/null 2>&1; then
 		base64
 	else
@@ -134,17 +134,18 @@ packed() {
 	fi
 }
 
-# escaped writes lines as those of a body.
-escaped() { awk '{ if (/^>>>/ || /^\\/) print "\\" $0; else print }'; }
+# escape_body escapes lines that begin with >>> or a backslash.
+escape_body() { awk '{ if (/^>>>/ || /^\\/) print "\\" $0; else print }'; }
 
-# header WORDS: a header line.
+# header TEXT writes a header line.
 header() {
 	printf '>>> %s\n' "$1" >&4
-	written $?
+	check_write $?
 }
 
-# block HEADER TEXT: a block whose answer is a text.
 FAILED=0
+
+# block HEADER TEXT writes a block with TEXT as its body.
 block() {
 	case $1 in
 	ERROR*)
@@ -152,27 +153,27 @@ block() {
 		echo "mqhk collector: not answered: ${1#ERROR }" >&2
 		;;
 	esac
-	if plain <<END && utf8 <<END2; then
+	if is_text <<END && is_utf8 <<END2; then
 $2
 END
 $2
 END2
 		header "$1"
 		[ -z "$2" ] && return
-		escaped >&4 <<END
+		escape_body >&4 <<END
 $2
 END
 	else
 		header "$1 BASE64"
-		packed >&4 <<END
+		to_base64 >&4 <<END
 $2
 END
 	fi
-	written $?
+	check_write $?
 }
 
-# answer HEADER STATUS TEXT: a block of what a command printed.
-answer() {
+# write_result HEADER STATUS TEXT writes a command's output, or an ERROR block.
+write_result() {
 	case $2 in
 	0) block "$1" "$3" ;;
 	124 | 137 | 143)
@@ -183,17 +184,17 @@ answer() {
 	esac
 }
 
-# askable tells whether a path can stand in a header.
-askable() {
+# valid_path tests that a path can be written in a header.
+valid_path() {
 	case $1 in
 	*[[:cntrl:]]* | *" #"* | *" = "* | *" BASE64") ;;
 	/*) return 0 ;;
 	esac
-	echo "mqhk collector: this path can't be asked for: $1" >&2
+	echo "mqhk collector: skipping a path that a transcript cannot represent: $1" >&2
 	return 1
 }
 
-# clock says what time it is.
+# clock writes the current time.
 clock() {
 	now=$(date '+%Y-%m-%dT%H:%M:%S%z')
 	case $now in
@@ -203,71 +204,70 @@ clock() {
 	header "CLOCK $QM $now"
 }
 
-# ---- the questions
+# ---- queries
 
-# mqsc COMMAND: one DISPLAY command. The answer is in $said too. That
-# there are none of what was asked for is an answer (AMQ8147).
+# mqsc COMMAND runs one DISPLAY command and leaves its output in $reply.
+# "Object not found" (AMQ8147) is a valid response.
 mqsc() {
-	said=$(
-		limited runmqsc "$QM" 2>&1 <<END
+	reply=$(
+		run_limited runmqsc "$QM" 2>&1 <<END
 $1
 END
 	)
 	status=$?
-	case $status:$said in
+	case $status:$reply in
 	10:*AMQ8405* | 10:*AMQ8135*) ;;
 	10:*AMQ8147*) status=0 ;;
 	esac
-	answer "MQSC $QM: $1" "$status" "$said"
+	write_result "MQSC $QM: $1" "$status" "$reply"
 	return "$status"
 }
 
-# points asks for the recovery points.
-points() {
+# query_points queries the recovery points.
+query_points() {
 	mqsc 'DISPLAY QMSTATUS ALL' || mqsc 'DISPLAY QMSTATUS LOG'
 }
 
-# ctl COMMAND [ARGUMENT]...: one control command. The answer is in $said.
+# ctl COMMAND [ARGUMENT]... runs a control command and leaves its output in $reply.
 ctl() {
-	said=$(limited "$@" 2>&1 </dev/null)
+	reply=$(run_limited "$@" 2>&1 </dev/null)
 	status=$?
-	answer "CTL $QM: $*" "$status" "$said"
+	write_result "CTL $QM: $*" "$status" "$reply"
 	return "$status"
 }
 
-# file PATH [NAME]: the content of a file, under the name by which it is asked
-# for.
+# file PATH [NAME] records the contents of a file, under NAME if given.
 file() {
-	asked=${2-$1}
-	askable "$asked" || return 1
-	why=$( (limited cat "$1") 2>&1 >/dev/null </dev/null)
+	label=${2-$1}
+	valid_path "$label" || return 1
+	error=$( (run_limited cat "$1") 2>&1 >/dev/null </dev/null)
 	status=$?
 	if [ "$status" -ne 0 ]; then
-		answer "FILE $QM: $asked" "$status" "$why"
+		write_result "FILE $QM: $label" "$status" "$error"
 		return 1
 	fi
-	if plain <"$1" && utf8 <"$1"; then
-		header "FILE $QM: $asked"
-		escaped <"$1" >&4
+	if is_text <"$1" && is_utf8 <"$1"; then
+		header "FILE $QM: $label"
+		escape_body <"$1" >&4
 	else
-		header "FILE $QM: $asked BASE64"
-		packed <"$1" >&4
+		header "FILE $QM: $label BASE64"
+		to_base64 <"$1" >&4
 	fi
-	written $?
+	check_write $?
 }
 
-# value NAME: the value of an attribute in what was said.
+# value NAME prints the value of an attribute in $reply.
 value() {
 	awk -v name="$1" '{
 		at = index(" " $0, " " name "(")
 		if (at) { rest = substr($0, at + length(name) + 1); if (end = index(rest, ")")) { print substr(rest, 1, end - 1); exit } }
 	}' <<END
-$said
+$reply
 END
 }
 
-# stanza INI KEY KIND [NAME]: a key of a stanza, out of the text of an ini
-# file or of what dspmqinf prints.
+# stanza INI KEY KIND [NAME] prints the value of a key in a stanza. INI is the
+# text of an ini file or the output of dspmqinf.
 stanza() {
 	awk -v key="$2" -v kind="$3" -v name="${4-}" '
 		function trim(s) { sub(/^[ \t]+/, "", s); sub(/[ \t\r]+$/, "", s); return s }
@@ -284,21 +284,21 @@ $1
 END
 }
 
-# data INI gives the queue manager's data directory out of mqs.ini, or of what
-# dspmqinf printed.
-data() {
+# data_dir INI prints the queue manager's data directory. INI is the text of
+# mqs.ini or the output of dspmqinf.
+data_dir() {
 	path=$(stanza "$1" DataPath QueueManager "$QM")
 	if [ -z "$path" ]; then
 		prefix=$(stanza "$1" Prefix QueueManager "$QM")
-		folder=$(stanza "$1" Directory QueueManager "$QM")
-		[ -z "$prefix" ] || [ -z "$folder" ] || path=$prefix/qmgrs/$folder
+		qmdir=$(stanza "$1" Directory QueueManager "$QM")
+		[ -z "$prefix" ] || [ -z "$qmdir" ] || path=$prefix/qmgrs/$qmdir
 	fi
 	printf '%s\n' "$path"
 }
 
-# ---- a directory: lines "name size mtime owner mode"
+# ---- directory listings: lines of "name size mtime owner mode"
 
-# QUOTED writes a name: one with blanks as a text of Go or C.
+# QUOTED is an awk function that quotes a name with blanks as in Go or C.
 QUOTED='function quoted(s) {
 	if (s !~ /[ \t"\\]/) return s
 	for (out = ""; s != ""; s = substr(s, 2)) {
@@ -308,9 +308,9 @@ QUOTED='function quoted(s) {
 	return "\"" out "\""
 }'
 
-# lines makes them of fields between slashes: size, seconds, stamp, mode,
-# owner as numbers, owner, then the path.
-lines() {
+# format_lines converts slash-separated fields to listing lines. The fields are
+# size, epoch seconds, timestamp, mode, numeric owner, owner and path.
+format_lines() {
 	awk -F/ "$QUOTED"'
 		function utc(s,   d, y, era, doe, yoe, doy, mp) {
 			d = int(s / 86400); s -= d * 86400; d += 719468
@@ -327,12 +327,12 @@ lines() {
 		}'
 }
 
-# look gives what is in the directory that the shell is in, as lines takes it.
-look() {
+# stat_dir lists the current directory as input for format_lines.
+stat_dir() {
 	if stat -c '%s/%Y' . >/dev/null 2>&1; then
-		limited find . ! -name . -prune -exec stat -c '%s/%Y/%y/%A/%u:%g/%U:%G/%n' {} +
+		run_limited find . ! -name . -prune -exec stat -c '%s/%Y/%y/%A/%u:%g/%U:%G/%n' {} +
 	else
-		limited perl -e '
+		run_limited perl -e '
 			opendir(my $d, ".") or die "$!\n";
 			for my $n (readdir $d) {
 				next if $n eq "." || $n eq "..";
@@ -349,20 +349,20 @@ look() {
 	fi 2>&1 </dev/null
 }
 
-# entries does so again where an extent went while it was looked at.
-entries() {
-	for again in 1 2 3; do
-		found=$(look)
+# stat_dir_retry retries in case an extent was removed during the listing.
+stat_dir_retry() {
+	for attempt in 1 2 3; do
+		found=$(stat_dir)
 		status=$?
-		case $again$status in ?0 | ?124 | ?127 | ?137 | ?143) break ;; esac
+		case $attempt$status in ?0 | ?124 | ?127 | ?137 | ?143) break ;; esac
 	done
 	printf '%s\n' "$found"
 	return "$status"
 }
 
-# listed does it by ls, which gives no whole time.
-listed() {
-	found=$(limited ls -lA 2>&1 </dev/null) || return
+# ls_dir is the fallback using ls, which does not show exact times.
+ls_dir() {
+	found=$(run_limited ls -lA 2>&1 </dev/null) || return
 	awk "$QUOTED"'
 	NF > 8 && /^[-dlps]/ {
 		name = $0
@@ -375,35 +375,35 @@ $found
 END
 }
 
-# list gives the lines of the directory that the shell is in.
-list() {
+# list_dir prints the listing of the current directory.
+list_dir() {
 	if stat -c '%s/%Y' . >/dev/null 2>&1 || perl -e 1 >/dev/null 2>&1; then
-		raw=$(entries)
+		raw=$(stat_dir_retry)
 		status=$?
-		[ "$status" -ne 0 ] || raw=$(lines <<END
+		[ "$status" -ne 0 ] || raw=$(format_lines <<END
 $raw
 END
 		)
 	else
-		raw=$(listed)
+		raw=$(ls_dir)
 		status=$?
 	fi
 	[ -z "$raw" ] || printf '%s\n' "$raw"
 	return "$status"
 }
 
-# directory PATH: what is in it. A name with a line end in it would make two
-# lines of one, so there is no list then.
+# directory PATH records a listing. It records an error instead if a name
+# contains a newline, which could forge a line.
 directory() {
-	askable "$1" || return 1
-	said=$(
+	valid_path "$1" || return 1
+	reply=$(
 		cd "$1" 2>&1 || exit 1
-		(limited ls -A) 2>&1 >/dev/null </dev/null || exit
-		if [ -n "$(limited find . ! -name . -prune -name "*$NEWLINE*" </dev/null)" ]; then
+		(run_limited ls -A) 2>&1 >/dev/null </dev/null || exit
+		if [ -n "$(run_limited find . ! -name . -prune -name "*$NEWLINE*" </dev/null)" ]; then
 			echo 'mqhk collector: a name in it has a line end'
 			exit 1
 		fi
-		all=$(list)
+		all=$(list_dir)
 		status=$?
 		[ -z "$all" ] || sort <<END
 $all
@@ -411,67 +411,67 @@ END
 		exit "$status"
 	)
 	status=$?
-	answer "LOGDIR $QM: $1" "$status" "$said"
+	write_result "LOGDIR $QM: $1" "$status" "$reply"
 	return "$status"
 }
 
-# room PATH: the file system that a directory is in, without what is kept for root.
-room() {
-	askable "$1" || return 1
-	said=$(limited df -Pk "$1" 2>&1 </dev/null)
+# disk_space PATH records file system usage, excluding space reserved for root.
+disk_space() {
+	valid_path "$1" || return 1
+	reply=$(run_limited df -Pk "$1" 2>&1 </dev/null)
 	status=$?
 	if [ "$status" -eq 0 ]; then
-		said=$(awk 'NR > 1 { for (i = 5; i <= NF; i++) if ($i ~ /^[0-9]+%$/) { free = ($(i - 1) > 0 ? $(i - 1) : 0); printf "size %.0f\nfree %.0f\n", ($(i - 2) + free) * 1024, free * 1024; exit } }' <<END
-$said
+		reply=$(awk 'NR > 1 { for (i = 5; i <= NF; i++) if ($i ~ /^[0-9]+%$/) { free = ($(i - 1) > 0 ? $(i - 1) : 0); printf "size %.0f\nfree %.0f\n", ($(i - 2) + free) * 1024, free * 1024; exit } }' <<END
+$reply
 END
 		)
 	fi
-	answer "SPACE $QM: $1" "$status" "$said"
+	write_result "SPACE $QM: $1" "$status" "$reply"
 }
 
-# ---- the order in which a plan asks
+# ---- main: run the queries in the same order as a plan
 
 case $OUT in /*) ;; *) OUT=$(pwd)/$OUT ;; esac
 exec 4>"$OUT" || exit 1
 printf '# mqhk transcript, written by the collector for Multiplatforms\n# %s\n' "$(uname -sr)" >&4
-written $?
+check_write $?
 header "QMGR $QM multiplatforms"
 header "ZONE $QM "Europe/Berlin
 clock
 
 DATA=
 if file "$ROOT/mqs.ini" /var/mqm/mqs.ini; then
-	DATA=$(data "$(cat "$ROOT/mqs.ini")")
+	DATA=$(data_dir "$(cat "$ROOT/mqs.ini")")
 fi
 if ctl dspmqinf "$QM" && [ -z "$DATA" ]; then
-	DATA=$(data "$said")
+	DATA=$(data_dir "$reply")
 fi
-[ -n "$DATA" ] || DATA=$ROOT/qmgrs/$FOLDER
+[ -n "$DATA" ] || DATA=$ROOT/qmgrs/$QMDIR
 while [ "$DATA" != "${DATA%/}" ]; do DATA=${DATA%/}; done
 ctl dspmq -m "$QM" -o status -x
 ctl id
-LEARNED=no
-file "$DATA/qm.ini" && LEARNED=yes
+COLLECTED=no
+file "$DATA/qm.ini" && COLLECTED=yes
 INI=$DATA/qm.ini
 
-points && LEARNED=yes
-TOLD=$said
+query_points && COLLECTED=yes
+QMSTATUS=$reply
 LOG=$(value LOGPATH)
 if [ -z "$LOG" ] && [ -r "$INI" ]; then
 	LOG=$(stanza "$(cat "$INI")" LogPath Log)
 	while [ "$LOG" != "${LOG%/}" ]; do LOG=${LOG%/}; done
 	[ -z "$LOG" ] || LOG=$LOG/active
 fi
-[ -n "$LOG" ] || LOG=$ROOT/log/$FOLDER/active
+[ -n "$LOG" ] || LOG=$ROOT/log/$QMDIR/active
 while [ "$LOG" != "${LOG%/}" ]; do LOG=${LOG%/}; done
 
 clock
-directory "$LOG" && LEARNED=yes
+directory "$LOG" && COLLECTED=yes
 directory "${LOG%/*}"
-points
+query_points
 
-# Where the queue manager does not tell its points its error log may.
-case $TOLD in
+# If the queue manager did not report its recovery points, copy the error logs.
+case $QMSTATUS in
 *RECLOG\(S[0-9]*MEDIALOG\(S[0-9]* | *MEDIALOG\(S[0-9]*RECLOG\(S[0-9]*) ;;
 *)
 	for n in 1 2 3; do
@@ -480,13 +480,13 @@ case $TOLD in
 	done
 	;;
 esac
-room "$LOG"
+disk_space "$LOG"
 mqsc 'DISPLAY QMGR QMID'
 mqsc 'DISPLAY CONN(*) ALL'
 mqsc 'DISPLAY QSTATUS(*) TYPE(QUEUE) ALL'
 mqsc 'DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE'
-echo "mqhk collector: wrote $OUT; questions that failed: $FAILED" >&2
-if [ "$LEARNED" = no ]; then
-	echo "mqhk collector: nothing was learned of queue manager $QM: is that its name, and is this its host?" >&2
+echo "mqhk collector: wrote $OUT; failed queries: $FAILED" >&2
+if [ "$COLLECTED" = no ]; then
+	echo "mqhk collector: no data was collected for queue manager $QM; check its name and that it is on this host" >&2
 	exit 1
 fi

@@ -2,47 +2,46 @@
 //*
 //* mqhk collector for z/OS: queue-sharing group QSG1, job 1 of 1
 //*
-//* Writes a transcript, the questions and answers of which mqhk makes
-//* a plan, to the z/OS UNIX file that SET OUT= names. It only reads:
-//* displays, LISTCAT, and prints of CSQJU004. That file is all it
-//* changes, and it must not exist yet: where there is one already the
-//* job ends with a JCL error before it asks anything.
+//* Writes a transcript (the queries and responses that mqhk needs for
+//* a plan) to the z/OS UNIX file in SET OUT=. Apart from that file the
+//* job is read-only: it runs DISPLAY commands, LISTCAT and CSQJU004.
+//* If the file exists, the job ends with a JCL error before any query.
 //*
 //* Before you submit it, adapt the JOB statement and the prefix of the
-//* MQ libraries (SET MQHLQ=; SCSQANLE is the one for English). It runs
-//* on an image on which a member of the group runs. The print of
-//* CSQJU004 of a member that runs on another image may be caught amid
-//* a log switch: collect again where a plan says that it is torn.
+//* MQ libraries (SET MQHLQ=; SCSQANLE is the English library). Run it
+//* on a system where a group member is active. CSQJU004 output for a
+//* member on another system can be inconsistent during a log switch;
+//* if a plan reports that, run the job again.
 //*
-//* Condition codes: 0 all was answered; 4 the catalog lacks an entry;
-//* 8 and more: see the step. Each question has two steps, H and A,
-//* which run whatever became of those before: a plan names what was
-//* not answered. A data set that is not there (BSDS=, FROM=) is a JCL
-//* error, which ends the job.
+//* Condition codes: 0 success; 4 a catalog entry is missing; 8 or more
+//* see the step. Each query has two steps, H (header) and A (output),
+//* which run even if earlier steps failed; a plan lists the missing
+//* data. A missing data set (BSDS=, FROM=) is a JCL error, which ends
+//* the job.
 //*
-//* What the user of the job needs
-//*   CSQUTIL    to connect, and READ for DISPLAY (class MQCMDS) in the
-//*              members: CMDSCOPE(*) asks all of them; UPDATE (class
-//*              MQQUEUE) of SYSTEM.COMMAND.INPUT,
+//* Required authority
+//*   CSQUTIL    connect, and READ for DISPLAY (class MQCMDS) on all
+//*              members, because of CMDSCOPE(*); UPDATE (class
+//*              MQQUEUE) on SYSTEM.COMMAND.INPUT,
 //*              SYSTEM.COMMAND.REPLY.MODEL and SYSTEM.CSQUTIL.*
-//*   CSQJU004   READ of the BSDS data sets
-//*   LISTCAT    READ of the catalogs
-//*   z/OS UNIX  an OMVS segment, WRITE to the folder of the file
+//*   CSQJU004   READ on the BSDS data sets
+//*   LISTCAT    READ on the catalogs
+//*   z/OS UNIX  an OMVS segment, WRITE on the output directory
 //*
-//* Then carry the file away as text: it is EBCDIC here (IBM-1047), and
-//* mqhk reads UTF-8. It holds no message data. It holds names: mqhk
-//* can replace them (docs/transcript.md).
+//* Transfer the file in text mode: it is EBCDIC (IBM-1047), and mqhk
+//* reads UTF-8. It contains no message data. It contains names, which
+//* mqhk can anonymise (docs/transcript.md).
 //*
-//* Not asked
-//*   D XCF,STR: no program that every system has prints a console
-//*     display. A plan can do without.
-//*   the system log of QMBK: nobody named it.
+//* Not collected
+//*   D XCF,STR: no standard program prints a console display. Plans do
+//*     not require it.
+//*   the system log of QMBK: no name was specified.
 //*
 // SET MQHLQ=MQ940.HLQ
 // SET TO=QSG1
 // SET OUT='/u/mqadm/qsg1.mqt'
 //*
-//* The header of a block, then the program whose print is its answer.
+//* Each procedure writes a block header, then a program's output.
 //ASK      PROC
 //H        EXEC PGM=IEBGENER,COND=EVEN
 //SYSPRINT DD DUMMY
@@ -91,7 +90,7 @@
 //SYSUT2   DD PATH='&OUT',PATHOPTS=(OWRONLY,OAPPEND),FILEDATA=TEXT
 //         PEND
 //*
-//* The file, which is made anew, and whom it is about.
+//* Create the file and declare the group.
 //NEW      EXEC PGM=IEBGENER
 //SYSPRINT DD DUMMY
 //SYSIN    DD DUMMY
@@ -106,7 +105,7 @@
 >>> ZONE QSG1 Europe/Berlin
 /*
 //*
-//* What time it is. date is given no blanks: %t stands for one.
+//* Record the time. The argument cannot contain blanks, so it uses %t.
 //CLOCK    EXEC PGM=BPXBATCH,COND=EVEN
 //STDOUT   DD PATH='&OUT',PATHOPTS=(OWRONLY,OAPPEND)
 //STDERR   DD SYSOUT=*
@@ -114,7 +113,7 @@
 PGM /bin/date -u +>>>%tCLOCK%t%Y-%m-%dT%H:%M:%SZ
 /*
 //*
-//* Who belongs to the group. Any member that runs answers for all.
+//* Group members. Any active member responds for the whole group.
 //Q0001    EXEC ASK
 //H.SYSUT1 DD *
 >>> MQSC QSG1: DISPLAY GROUP
@@ -178,7 +177,7 @@ COMMAND DDNAME(CMDS) RESPTIME(120) FAILURE(CONTINUE)
 DISPLAY CFSTATUS(*) TYPE(SMDS)
 /*
 //*
-//* From where on each member needs its log, and how the log stands.
+//* Each member's required log range and log status.
 //Q0007    EXEC ASK
 //H.SYSUT1 DD *
 >>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)
@@ -220,7 +219,7 @@ COMMAND DDNAME(CMDS) RESPTIME(120) FAILURE(CONTINUE)
 DISPLAY SYSTEM CMDSCOPE(*)
 /*
 //*
-//* How full the shared message data sets are.
+//* Usage of the shared message data sets.
 //Q0011    EXEC ASK
 //H.SYSUT1 DD *
 >>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)
@@ -232,7 +231,7 @@ COMMAND DDNAME(CMDS) RESPTIME(120) FAILURE(CONTINUE)
 DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)
 /*
 //*
-//* Who uses the member that takes the backups of structures.
+//* Applications connected to the member that backs up structures.
 //Q0012    EXEC ASK
 //H.SYSUT1 DD *
 >>> MQSC QSG1: DISPLAY CONN
@@ -246,7 +245,7 @@ DISPLAY CONN(*) WHERE(APPLTYPE NE SYSTEM) TYPE(CONN) APPLTYPE APPLTAG +
   CMDSCOPE(QMBK)
 /*
 //*
-//* The shared message data sets of each structure; who has them open.
+//* Each structure's shared message data sets and their connections.
 //Q0013    EXEC ASK
 //H.SYSUT1 DD *
 >>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(APPSTR1) ALL
@@ -288,7 +287,7 @@ COMMAND DDNAME(CMDS) RESPTIME(120) FAILURE(CONTINUE)
 DISPLAY SMDSCONN(*) CFSTRUCT(CSQSYSAPPL) CMDSCOPE(*)
 /*
 //*
-//* The inventory of logs of each member.
+//* Each member's log inventory.
 //Q0017    EXEC MAP,BSDS=MQP.QMA1.BSDS01
 //H.SYSUT1 DD *
 >>> JOB QMA1: CSQJU004
@@ -330,7 +329,7 @@ DISPLAY SMDSCONN(*) CFSTRUCT(CSQSYSAPPL) CMDSCOPE(*)
  LISTCAT LEVEL(MQP.QMBK.ARC1) ALL
 /*
 //*
-//* What jobs of the site saved: Db2 rows, logs of the console.
+//* Data sets prepared by the site: Db2 rows and system logs.
 //Q0023    EXEC COPY,FROM=MQP.QSG1.STRBACK
 //H.SYSUT1 DD *
 >>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP

@@ -2,16 +2,16 @@
 -- queue manager saturn.queue.manager
 -- library       QMSATURN.Q
 --
--- Writes a transcript, the questions and answers of which mqhk makes a
--- plan, to
+-- Writes a transcript (the queries and responses that mqhk needs for a
+-- plan) to
 --   /home/mqadm/saturn.mqt
--- It only reads. That file is all it changes, and it must not exist
--- yet: where there is one already the script ends with an error.
+-- The script is read-only apart from that file. If the file already
+-- exists, the script fails.
 --
 -- Step 1: run this script
---   Compare the library with /QIBM/UserData/mqm/mqs.ini (stanza
---   QueueManager, key Library). Look at SET V_PATH below: the folder
---   must exist. Copy this text to a stream file in UTF-8 (CCSID 1208):
+--   Check the library against /QIBM/UserData/mqm/mqs.ini (stanza
+--   QueueManager, key Library). The directory in SET V_PATH below must
+--   exist. Copy this text to a stream file in UTF-8 (CCSID 1208), then:
 --     RUNSQLSTM SRCSTMF('/home/YOU/mqhk.sql') COMMIT(*NONE) +
 --               NAMING(*SQL) MARGINS(80)
 --   or open it in Run SQL Scripts of Access Client Solutions. It is one
@@ -20,11 +20,12 @@
 --   RUNSQLSTM leaves a spooled listing (QSYSPRT); with OPTION(*NOLIST)
 --   it leaves none.
 --
--- Step 2: ask the queue manager
---   Optional, in QSH, as a member of QMQMADM; not verified on a system.
---   Without it a plan can't check that the queue manager runs, nor say
---   which unit of work or which queue holds a recovery point back. The
---   answers also name both points, of which fast-startup is glad.
+-- Step 2: query the queue manager
+--   Optional and not verified on a real system. Run it in QSH as a
+--   member of QMQMADM. Without it a plan cannot check that the queue
+--   manager is running, or identify the unit of work or queue that
+--   holds back a recovery point. The responses also include both
+--   recovery points, which helps the fast-startup strategy.
 --     Q=saturn.queue.manager
 --     F=/home/mqadm/saturn.mqt
 --     export QIBM_CCSID=1208
@@ -36,17 +37,17 @@
 --       ask 'DISPLAY CONN(*) ALL'
 --       ask 'DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH'
 --     } >> "$F"
---   Look at the end of the file: what is no answer has to go again.
+--   Check the end of the file and remove anything but the responses.
 --
--- Step 3: read the file, then mail or copy it as UTF-8
---   It holds no message data. It holds names of libraries and journals
---   and, from step 2, of queues, applications and users: mqhk can
---   replace them (docs/transcript.md).
+-- Step 3: review the file, then mail or copy it as UTF-8
+--   It contains no message data. It contains names of libraries and
+--   journals and, after step 2, of queues, applications and users,
+--   which mqhk can anonymise (docs/transcript.md).
 --
--- What it needs
---   IBM i 7.3 or later, with the Db2 PTF group that brings
---   QSYS2.IFS_WRITE_UTF8. A service or a column that is missing becomes
---   an ERROR block, or is left out. Authorities, as IBM Docs has them:
+-- Requirements
+--   IBM i 7.3 or later, with the Db2 PTF group that provides
+--   QSYS2.IFS_WRITE_UTF8. A missing service becomes an ERROR block and
+--   a missing column is omitted. Authorities, according to IBM Docs:
 --     journals      *EXECUTE to the library; *OBJOPR and a data
 --                   authority other than *EXECUTE to the journal
 --     receivers     the same to the receiver and its library
@@ -55,17 +56,16 @@
 --     QSYSOPR
 --     ASP_INFO      from 7.6 on *IOSYSCFG, or *USE to the device
 --     the output    *WX to its directory
---   Run it with authority to every receiver: one you may not see is
---   missing from the list. mqhk notices by NUMBER_JOURNAL_RECEIVERS and
---   lets nothing go.
+--   You need authority to every receiver, or the list is incomplete.
+--   mqhk detects that (NUMBER_JOURNAL_RECEIVERS) and blocks deletion.
 --
--- Not verified on a system (the rest is as documented by IBM)
---   that MESSAGE_TOKENS can be cast to CCSID 37 on every level: an
---     attempt without it follows
---   that BASE64_ENCODE is there on 7.3: an attempt with the plain 37
---     characters follows
---   the column ESTIMATED_TIME_BEHIND of REMOTE_JOURNAL_INFO: an
---     attempt without it follows
+-- Not verified on a real system (the rest is as documented by IBM)
+--   that MESSAGE_TOKENS can be cast to CCSID 37 on every release; the
+--     fallback omits the column
+--   that BASE64_ENCODE exists on 7.3; the fallback reads the 37
+--     characters as text
+--   that REMOTE_JOURNAL_INFO has ESTIMATED_TIME_BEHIND; the fallback
+--     omits the column
 
 BEGIN
   DECLARE V_PATH VARCHAR(300) CCSID 1208;
@@ -84,14 +84,14 @@ BEGIN
   DECLARE V_BODY CLOB(64M) CCSID 1208;
   DECLARE V_ERROR VARCHAR(2000) CCSID 1208;
 
-  -- The file that is written. An error here ends the script.
+  -- Create the output file. An error here ends the script.
   SET V_PATH = '/home/mqadm/saturn.mqt';
   SET V_LF = CAST(UX'000A' AS VARCHAR(1) CCSID 1208);
   CALL QSYS2.IFS_WRITE_UTF8(PATH_NAME => V_PATH,
     LINE => '# mqhk transcript, written by the collector for IBM i',
     OVERWRITE => 'NONE', END_OF_LINE => 'LF');
 
-  -- What the transcript is about.
+  -- Declare the queue manager and its time zone.
   BEGIN
     DECLARE C0 CURSOR FOR S0;
     DECLARE CONTINUE HANDLER FOR SQLEXCEPTION, NOT FOUND
@@ -114,15 +114,15 @@ BEGIN
   CALL QSYS2.IFS_WRITE_UTF8(PATH_NAME => V_PATH, LINE => V_BODY,
     OVERWRITE => 'APPEND', END_OF_LINE => 'LF');
 
-  -- The questions, one after the other. When one fails it is tried
-  -- again in a way that needs less of the system.
+  -- Run the queries in order. A failed query is retried in a form that
+  -- works on older releases.
   WHILE V_STEP < 9 DO
     SET V_STEP = V_STEP + 1;
     SET V_TRY = 0;
     SET V_TRIES = 1;
     SET V_ERROR = '';
 
-    -- The time: at the beginning, and again after the list was read.
+    -- Record the time at the start and after the receiver list.
     IF V_STEP IN (1, 7) THEN
       SET V_NOW = CHAR(CURRENT TIMESTAMP);
       SET V_OFF = CURRENT TIMEZONE;
@@ -147,7 +147,7 @@ BEGIN
 
       CASE 10 * V_STEP + V_TRY
 
-      -- The journals of the library; a queue manager has one local one.
+      -- The library's journals. A queue manager has one local journal.
       WHEN 11 THEN
         SET V_TRIES = 2;
         SET V_HEADER = 'SQL saturn.queue.manager: QSYS2.JOURNAL_INFO';
@@ -338,7 +338,7 @@ BEGIN
         CONCAT 'ROWS ONLY) X '
         CONCAT 'ORDER BY MESSAGE_TIMESTAMP';
 
-      -- The same on the journal's own queue, where it has one.
+      -- The same from the journal's own message queue, if any.
       WHEN 41 THEN
         SET V_TRIES = 3;
         SET V_HEADER = 'SQL saturn.queue.manager: '
@@ -436,7 +436,7 @@ BEGIN
         CONCAT 'FROM TABLE(QSYS2.USER_SPACE(USER_SPACE => '
         CONCAT '''AMQJRNINF'', USER_SPACE_LIBRARY => ''QMSATURN.Q''))';
 
-      -- Their receivers, and every other one in the library.
+      -- Their receivers, and all other receivers in the library.
       WHEN 61 THEN
         SET V_TRIES = 2;
         SET V_HEADER = 'SQL saturn.queue.manager: '
@@ -535,7 +535,7 @@ BEGIN
         CONCAT 'FROM QSYS2.REMOTE_JOURNAL_INFO '
         CONCAT 'WHERE SOURCE_JOURNAL_LIBRARY = ''QMSATURN.Q''';
 
-      -- How much room there is.
+      -- Free disk space.
       WHEN 91 THEN
         SET V_TRIES = 1;
         SET V_HEADER = 'SQL saturn.queue.manager: QSYS2.ASP_INFO';
@@ -547,8 +547,8 @@ BEGIN
         CONCAT 'FROM QSYS2.ASP_INFO';
       END CASE;
 
-      -- How a column becomes a cell of CSV: words and texts in quotes,
-      -- numbers and times without, NULL as nothing.
+      -- Expand the column markers to CSV cells: text in quotes, numbers
+      -- and times unquoted, NULL as an empty cell.
       SET V_SQL = REPLACE(V_SQL, 'T<',
         'COALESCE(''"'' CONCAT REPLACE(RTRIM(');
       SET V_SQL = REPLACE(V_SQL, '>T',
@@ -614,7 +614,7 @@ BEGIN
       END IF;
     END WHILE;
 
-    -- The block of the transcript.
+    -- Write the transcript block.
     IF V_COLUMNS <> '' THEN
       SET V_COLUMNS = V_COLUMNS CONCAT V_LF;
     END IF;
