@@ -4,59 +4,59 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
-// Width is how many bytes an RBA or LRSN has: six in a version 1 BSDS, eight in
-// a version 2 BSDS (CSQJUCNV).
+// Width is the size of an RBA or LRSN in bytes: six in a version 1 BSDS, eight in a
+// version 2 BSDS (CSQJUCNV).
 type Width uint8
 
-// The widths.
+// Address widths.
 const (
-	Six   Width = 6
-	Eight Width = 8
+	Six/*rename:Six:Width6*/ Width     = 6
+	Eight/*rename:Eight:Width8*/ Width = 8
 )
 
-// digits gives how many hexadecimal digits the width is written with.
+// digits returns the number of hexadecimal digits in an address.
 func (w Width) digits() int { return 2 * int(w) }
 
-// highest gives the highest value of the width.
-func (w Width) highest() uint64 { return ^uint64(0) >> (64 - 8*w) }
+func (w Width) maxValue() uint64 { return ^uint64(0) >> (64 - 8*w) }
 
-// AddressError says that a text is no RBA or LRSN, or that one can't be
-// calculated.
+// AddressError reports an invalid RBA or LRSN, or a result that is out of range.
 type AddressError struct {
-	Kind string // RBA or LRSN
-	Text string // what was given
-	Why  string
+	Kind   string // RBA or LRSN
+	Text   string // the invalid input
+	Reason string
 }
 
-// Error gives "RBA "...": why".
-func (e *AddressError) Error() string { return fmt.Sprintf("%s %.40q: %s", e.Kind, e.Text, e.Why) }
+// Error implements the error interface.
+func (e *AddressError) Error() string { return fmt.Sprintf("%s %.40q: %s", e.Kind, e.Text, e.Reason) }
 
-// address is a number of a width. The zero value is not known.
+// address is the shared representation of RBA and LRSN. The zero value is unknown.
 type address struct {
 	value uint64
 	width Width
 }
 
-// Known tells whether there is a value.
+// Known reports whether the address has a value.
 func (a address) Known() bool { return a.width != 0 }
 
-// Width gives its bytes; 0 when it is not known.
+// Width returns the size in bytes, or 0 if the address is unknown.
 func (a address) Width() Width { return a.width }
 
-// Value gives the number.
+// Value returns the address as a number.
 func (a address) Value() uint64 { return a.value }
 
-// Zero tells whether it is known to be all zeros, which in a log stands for no
-// place.
+// IsZero reports whether the address is known and all zeros, which means "no position".
 func (a address) Zero() bool { return a.width != 0 && a.value == 0 }
 
-// Open tells whether it is known to be all F, which stands for an end that has
-// not come yet.
-func (a address) Open() bool { return a.width != 0 && a.value == a.width.highest() }
+// IsOpenEnd reports whether the address is all Fs, which marks the end of a log that is
+// still being written.
+func (a address) Open /*rename:Open:IsOpenEnd*/ () bool {
+	return a.width != 0 && a.value == a.width.maxValue()
+}
 
-// String gives 12 or 16 hexadecimal digits; empty when it is not known.
+// String returns 12 or 16 hexadecimal digits, or "" if the address is unknown.
 func (a address) String() string {
 	if a.width == 0 {
 		return ""
@@ -64,67 +64,64 @@ func (a address) String() string {
 	return fmt.Sprintf("%0*X", a.width.digits(), a.value)
 }
 
-// MarshalText gives the digits.
+// MarshalText implements [encoding.TextMarshaler].
 func (a address) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
-// parseAddress reads 12 or 16 digits. Blanks between them are allowed, as the
-// manuals print them (case 54); a shorter text is refused, because nobody says
-// which width it would have.
+// parseAddress parses 12 or 16 hexadecimal digits. Blanks between them are allowed
+// because the manuals print them that way. Shorter input is rejected because its width
+// would be ambiguous.
 func parseAddress(kind, text string) (address, error) {
-	folded := strings.ReplaceAll(strings.TrimSpace(text), " ", "")
+	compact := strings.ReplaceAll(strings.TrimSpace(text), " ", "")
 	var width Width
-	switch len(folded) {
+	switch len(compact) {
 	case Six.digits():
 		width = Six
 	case Eight.digits():
 		width = Eight
 	default:
-		return address{}, &AddressError{kind, text, "it has neither 12 nor 16 hexadecimal digits"}
+		return address{}, &AddressError{kind, text, "must have 12 or 16 hexadecimal digits"}
 	}
-	if !anyHex.only(folded) {
-		return address{}, &AddressError{kind, text, "it is no hexadecimal number"}
+	if !anyHexDigits.matchesAll(compact) {
+		return address{}, &AddressError{kind, text, "not a hexadecimal number"}
 	}
-	value, err := strconv.ParseUint(folded, 16, 64)
+	value, err := strconv.ParseUint(compact, 16, 64)
 	if err != nil {
-		return address{}, &AddressError{kind, text, "it is no hexadecimal number"}
+		return address{}, &AddressError{kind, text, "not a hexadecimal number"}
 	}
 	return address{value, width}, nil
 }
 
-// makeAddress gives a number of a width.
-func makeAddress(kind string, value uint64, width Width) (address, error) {
+func newAddress(kind string, value uint64, width Width) (address, error) {
 	if width != Six && width != Eight {
-		return address{}, &AddressError{kind, strconv.FormatUint(value, 16), "its width is neither six nor eight bytes"}
+		return address{}, &AddressError{kind, strconv.FormatUint(value, 16), "width must be 6 or 8 bytes"}
 	}
-	if value > width.highest() {
-		return address{}, &AddressError{kind, strconv.FormatUint(value, 16), "it does not fit its width"}
+	if value > width.maxValue() {
+		return address{}, &AddressError{kind, strconv.FormatUint(value, 16), "value is too large for its width"}
 	}
 	return address{value, width}, nil
 }
 
-// add gives the number so much higher.
 func (a address) add(kind string, n uint64) (address, error) {
 	switch {
 	case a.width == 0:
-		return address{}, &AddressError{kind, "", "it is not known"}
-	case n > a.width.highest()-a.value:
-		return address{}, &AddressError{kind, a.String(), fmt.Sprintf("%d more do not fit its %d bytes", n, a.width)}
+		return address{}, &AddressError{kind, "", "value is unknown"}
+	case n > a.width.maxValue()-a.value:
+		return address{}, &AddressError{kind, a.String(), fmt.Sprintf("adding %d overflows %d bytes", n, a.width)}
 	}
 	return address{a.value + n, a.width}, nil
 }
 
-// sub gives the number so much lower.
 func (a address) sub(kind string, n uint64) (address, error) {
 	switch {
 	case a.width == 0:
-		return address{}, &AddressError{kind, "", "it is not known"}
+		return address{}, &AddressError{kind, "", "value is unknown"}
 	case n > a.value:
-		return address{}, &AddressError{kind, a.String(), fmt.Sprintf("%d less would be below zero", n)}
+		return address{}, &AddressError{kind, a.String(), fmt.Sprintf("subtracting %d gives a negative value", n)}
 	}
 	return address{a.value - n, a.width}, nil
 }
 
-// compare gives -1, 0 or 1, and false when one of them is not known or their
+// compare returns -1, 0 or 1. It returns false if either address is unknown or their
 // widths differ.
 func (a address) compare(b address) (int, bool) {
 	switch {
@@ -136,4 +133,147 @@ func (a address) compare(b address) (int, bool) {
 		return 1, true
 	}
 	return 0, true
+}
+
+// RBA is a relative byte address: a position in the log of one queue manager. It is
+// meaningless in the log of any other. The zero value is unknown. RBAs can be compared
+// with ==.
+type RBA struct{ address }
+
+// ParseRBA parses 12 or 16 hexadecimal digits. The error is an [*AddressError].
+func ParseRBA(text string) (RBA, error) {
+	a, err := parseAddress("RBA", text)
+	return RBA{a}, err
+}
+
+// NewRBA returns an RBA with the given value and width.
+func NewRBA(value uint64, width Width) (RBA, error) {
+	a, err := newAddress("RBA", value, width)
+	return RBA{a}, err
+}
+
+// Add returns r+n, or an error on overflow.
+func (r RBA) Add(n uint64) (RBA, error) {
+	a, err := r.add("RBA", n)
+	return RBA{a}, err
+}
+
+// Sub returns r-n, or an error on underflow.
+func (r RBA) Sub(n uint64) (RBA, error) {
+	a, err := r.sub("RBA", n)
+	return RBA{a}, err
+}
+
+// Compare returns -1, 0 or 1. It returns false if either RBA is unknown or their widths
+// differ.
+func (r RBA) Compare(other RBA) (order int, ok bool) { return r.compare(other.address) }
+
+// Before reports whether r is known to be lower than other.
+func (r RBA) Before(other RBA) bool {
+	order, ok := r.Compare(other)
+	return ok && order < 0
+}
+
+// Wide returns r as an eight-byte RBA. Converting a BSDS only adds leading zeros to RBAs
+// (CSQJUCNV), so RBAs recorded before the conversion stay valid. LRSNs have no such
+// equivalent.
+func (r RBA) Wide() RBA {
+	if r.width != 0 {
+		r.width = Eight
+	}
+	return r
+}
+
+// UnmarshalText implements [encoding.TextUnmarshaler]. Empty text is the unknown RBA.
+func (r *RBA) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		*r = RBA{}
+		return nil
+	}
+	parsed, err := ParseRBA(string(text))
+	if err == nil {
+		*r = parsed
+	}
+	return err
+}
+
+// LRSN is a log record sequence number: a timestamp that is valid in the logs of all
+// members of a queue-sharing group. The zero value is unknown. LRSNs can be compared with
+// ==.
+type LRSN struct{ address }
+
+// lrsnUnit is the resolution of a six-byte LRSN. An LRSN is the high part of a store
+// clock value, in which bit 51 is one microsecond (manual topic q116620_).
+const lrsnUnit = 16 * time.Microsecond
+
+// ParseLRSN parses 12 or 16 hexadecimal digits, optionally separated by blanks. The error
+// is an [*AddressError].
+func ParseLRSN(text string) (LRSN, error) {
+	a, err := parseAddress("LRSN", text)
+	return LRSN{a}, err
+}
+
+// NewLRSN returns an LRSN with the given value and width.
+func NewLRSN(value uint64, width Width) (LRSN, error) {
+	a, err := newAddress("LRSN", value, width)
+	return LRSN{a}, err
+}
+
+// LRSNAt returns the six-byte LRSN for t. It returns false if t is outside the range of
+// the store clock, 1900 to 2042.
+func LRSNAt(t time.Time) (LRSN, bool) {
+	since := t.UnixMicro() - epoch.UnixMicro()
+	value := uint64(max(since, 0)) / uint64(lrsnUnit.Microseconds())
+	if since < 0 || value > Six.maxValue() {
+		return LRSN{}, false
+	}
+	return LRSN{address{value, Six}}, true
+}
+
+// epoch is time zero of the store clock.
+var epoch = time.Date(1900, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// Time returns the store clock time of l. It includes leap seconds, so it is ahead of UTC
+// on machines that count them. It returns false if l is unknown, zero or an open end, and
+// for eight-byte LRSNs, whose layout is unconfirmed.
+func (l LRSN) Time() (time.Time, bool) {
+	if l.width != Six || l.Zero() || l.Open() {
+		return time.Time{}, false
+	}
+	return epoch.Add(time.Duration(l.value) * lrsnUnit), true
+}
+
+// Add returns l+n, or an error on overflow.
+func (l LRSN) Add(n uint64) (LRSN, error) {
+	a, err := l.add("LRSN", n)
+	return LRSN{a}, err
+}
+
+// Sub returns l-n, or an error on underflow.
+func (l LRSN) Sub(n uint64) (LRSN, error) {
+	a, err := l.sub("LRSN", n)
+	return LRSN{a}, err
+}
+
+// Compare returns -1, 0 or 1. It returns false if either LRSN is unknown or their widths
+// differ.
+func (l LRSN) Compare(other LRSN) (order int, ok bool) { return l.compare(other.address) }
+
+// Before reports whether l is known to be lower than other.
+func (l LRSN) Before(other LRSN) bool {
+	order, ok := l.Compare(other)
+	return ok && order < 0
+}
+
+// UnmarshalText implements [encoding.TextUnmarshaler]. Empty text is the unknown LRSN.
+func (l *LRSN) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		*l = LRSN{}
+		return nil
+	}
+	parsed, err := ParseLRSN(string(text))
+	if err == nil {
+		*l = parsed
+	}
+	return err
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
-func TestParse(t *testing.T) {
+func TestParseAddress(t *testing.T) {
 	cases := []struct {
 		text, want string
 		width      bsds.Width
@@ -33,89 +33,14 @@ func TestParse(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"", " ", "529193", "00000052919", "0000005291930", "00000052919G", "+00000529193", "0X0000529193", "000000529１93", "00000000000000529193"} {
-		var wrong *bsds.AddressError
-		if rba, err := bsds.ParseRBA(text); !errors.As(err, &wrong) || rba.Known() {
+		var addrErr *bsds.AddressError
+		if rba, err := bsds.ParseRBA(text); !errors.As(err, &addrErr) || rba.Known() {
 			t.Errorf("ParseRBA(%q) = %s, %v, want an AddressError", text, rba, err)
 		}
 	}
 }
 
-// The six examples of the reference (5.4), and those of case 54.
-func TestRecoveryLRSN(t *testing.T) {
-	cases := []struct {
-		name string
-		ends []string
-		want string
-	}{
-		{"IBM's example", []string{"B713 3C72 22C5", "B713 3D45 2123"}, "B7133C7222C4"},
-		{"borrow over eight digits", []string{"DC4A10000001", "DC4A10000000"}, "DC4A0FFFFFFF"},
-		{"numbers, not texts", []string{"DC4AFFFFFFFF", "DC4B00000000"}, "DC4AFFFFFFFE"},
-		{"borrow over all groups", []string{"D00000000000", "D00000000000"}, "CFFFFFFFFFFF"},
-		{"borrow over a group's edge", []string{"DE3F00A00000", "DE3F00A0FFFF", "DE3F00A00100"}, "DE3F009FFFFF"},
-		{"leading zeros stay", []string{"00DE3F00A0000000", "00DE3F00A0010000"}, "00DE3F009FFFFFFF"},
-		{"case 54", []string{"E1B40A000000", "E1B40A000001", "E1B40A771234"}, "E1B409FFFFFF"},
-		{"one member", []string{"B7133D452123"}, "B7133D452122"},
-	}
-	for _, c := range cases {
-		t.Run(c.name, func(t *testing.T) {
-			got, err := bsds.RecoveryLRSN(lrsns(t, c.ends...))
-			if err != nil || got.String() != c.want {
-				t.Errorf("got %s, %v, want %s", got, err, c.want)
-			}
-		})
-	}
-}
-
-func TestRecoveryLRSNRefuses(t *testing.T) {
-	cases := []struct {
-		name   string
-		ends   []string
-		member int
-	}{
-		{"no member", nil, -1},
-		{"not known", []string{"B7133C7222C5", ""}, 1},
-		{"zero", []string{"000000000000", "B7133C7222C5"}, 0},
-		{"still written", []string{"B7133C7222C5", "FFFFFFFFFFFF"}, 1},
-		{"two widths", []string{"B7133C7222C5", "00B7133C7222C500"}, 1},
-		{"nothing before it", []string{"000000000001"}, -1},
-	}
-	for _, c := range cases {
-		t.Run(c.name, func(t *testing.T) {
-			got, err := bsds.RecoveryLRSN(lrsns(t, c.ends...))
-			var refused *bsds.EndError
-			if !errors.As(err, &refused) || refused.Member != c.member || got.Known() {
-				t.Errorf("got %s, %v, want an EndError of member %d", got, err, c.member)
-			}
-		})
-	}
-}
-
-func TestCheckRecovery(t *testing.T) {
-	to := lrsns(t, "B7133C7222C4")[0]
-	cases := []struct {
-		name            string
-		backups, starts []string
-		fine            bool
-	}{
-		{"nothing to check", nil, nil, true},
-		{"backups before, logs around", []string{"B7133C7222C3"}, []string{"B7133C7222C4", "B71300000000"}, true},
-		{"backup at it", []string{"B7133C7222C4"}, nil, false},
-		{"backup behind it", []string{"B71300000000", "B7133D000000"}, nil, false},
-		{"backup not known", []string{""}, nil, false},
-		{"a newest log begins behind it", nil, []string{"B7133C7222C5"}, false},
-		{"another width", []string{"00B7130000000000"}, nil, false},
-	}
-	for _, c := range cases {
-		t.Run(c.name, func(t *testing.T) {
-			err := bsds.CheckRecovery(to, lrsns(t, c.backups...), lrsns(t, c.starts...))
-			if (err == nil) != c.fine {
-				t.Errorf("got %v, want fine %v", err, c.fine)
-			}
-		})
-	}
-}
-
-// An LRSN counts units of 16 microseconds from 1900 on (reference 3.5, case 54).
+// An LRSN counts units of 16 microseconds since 1900.
 func TestLRSNTime(t *testing.T) {
 	cases := []struct{ text, want string }{
 		{"B7133C7222C5", "2002-01-22 12:39:01.99"},
@@ -132,15 +57,6 @@ func TestLRSNTime(t *testing.T) {
 			t.Errorf("%q has the time %s, want none", text, at)
 		}
 	}
-	lost, ok := bsds.Lost(lrsns(t, "B7133C7222C5", "B7133D452123"))
-	if got := lost.Round(10 * time.Millisecond); !ok || got != 221240*time.Millisecond {
-		t.Errorf("lost %s, %v, want 3m41.24s", got, ok)
-	}
-	// The log that the sample of the reference (1.2) reads: 54 minutes.
-	lost, ok = bsds.Lost(lrsns(t, "CC56D01026CC", "CC56DC368924"))
-	if got := lost.Round(10 * time.Millisecond); !ok || got != 3261470*time.Millisecond {
-		t.Errorf("lost %s, %v, want 54m21.47s", got, ok)
-	}
 }
 
 func TestLRSNAt(t *testing.T) {
@@ -150,7 +66,7 @@ func TestLRSNAt(t *testing.T) {
 			t.Fatal(err)
 		}
 		at, ok := l.Time()
-		if back, too := bsds.LRSNAt(at); !ok || !too || back != l {
+		if back, backOK := bsds.LRSNAt(at); !ok || !backOK || back != l {
 			t.Fatalf("%s is %s, which is %s", l, at, back)
 		}
 	})
@@ -161,30 +77,8 @@ func TestLRSNAt(t *testing.T) {
 	}
 }
 
-// Case 53: the byte behind the newest archive, with its carry.
-func TestTruncationRBA(t *testing.T) {
-	cases := []struct{ last, want string }{
-		{"000000062FFF", "000000063000"},
-		{"00000000FFFF", "000000010000"},
-		{"0000FFFFFFFF", "000100000000"},
-		{"FFFFFFFFEFFF", "FFFFFFFFF000"},
-		{"0000FFFFFFFFFFFF", "0001000000000000"}, // does not fit six bytes, but these are eight
-		{"FFFFFFFFFFFF", ""},                     // does not fit a version 1 BSDS
-		{"FFFFFFFFFFFFFFFF", ""},
-		{"000000062FFE", ""}, // ends no block
-		{"", ""},
-	}
-	for _, c := range cases {
-		got, err := bsds.TruncationRBA(rbas(t, c.last)[0])
-		var wrong *bsds.AddressError
-		if got.String() != c.want || (err != nil) != (c.want == "") || err != nil && !errors.As(err, &wrong) {
-			t.Errorf("TruncationRBA(%s) = %s, %v, want %q", c.last, got, err, c.want)
-		}
-	}
-}
-
-// Carries: what is added is taken away again, an order is that of the numbers,
-// the width stays, and what does not fit is refused.
+// Sub undoes Add, order follows the numeric value, the width is preserved, and overflow
+// is an error.
 func TestArithmetic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		width := rapid.SampledFrom([]bsds.Width{bsds.Six, bsds.Eight}).Draw(t, "width")
@@ -195,8 +89,8 @@ func TestArithmetic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if read, err := bsds.ParseRBA(a.String()); err != nil || read != a {
-			t.Fatalf("%s is read as %s, %v", a, read, err)
+		if parsed, err := bsds.ParseRBA(a.String()); err != nil || parsed != a {
+			t.Fatalf("%s is read as %s, %v", a, parsed, err)
 		}
 		sum, err := a.Add(n)
 		if fits := n <= highest-value; fits != (err == nil) {
@@ -228,17 +122,17 @@ func TestWidthsAreNotMixed(t *testing.T) {
 		t.Error("two widths were compared")
 	}
 	if six.Wide() != eight || eight.Wide() != eight || (bsds.RBA{}).Wide().Known() {
-		t.Error("Wide does not give the same place in eight bytes")
+		t.Error("Wide does not return the same position in eight bytes")
 	}
 	if _, err := bsds.NewRBA(1<<48, bsds.Six); err == nil {
-		t.Error("seven bytes were made six")
+		t.Error("NewRBA accepted a value that overflows six bytes")
 	}
 	if _, err := bsds.NewLRSN(1, 5); err == nil {
-		t.Error("five bytes are no width")
+		t.Error("NewLRSN accepted a width of five bytes")
 	}
 }
 
-func TestTexts(t *testing.T) {
+func TestTextMarshaling(t *testing.T) {
 	for _, text := range []string{"", "000000529193", "00DE3F00A0000000"} {
 		var rba bsds.RBA
 		var lrsn bsds.LRSN
@@ -253,22 +147,22 @@ func TestTexts(t *testing.T) {
 	}
 	rba := rbas(t, "000000529193")[0]
 	if err := rba.UnmarshalText([]byte("x")); err == nil || rba.String() != "000000529193" {
-		t.Errorf("a text that is none left %s, %v", rba, err)
+		t.Errorf("after invalid input: %s, %v; want an unchanged RBA and an error", rba, err)
 	}
 }
 
 func lrsns(t *testing.T, texts ...string) []bsds.LRSN {
 	t.Helper()
-	return parsed(t, bsds.ParseLRSN, texts)
+	return parseAll(t, bsds.ParseLRSN, texts)
 }
 
 func rbas(t *testing.T, texts ...string) []bsds.RBA {
 	t.Helper()
-	return parsed(t, bsds.ParseRBA, texts)
+	return parseAll(t, bsds.ParseRBA, texts)
 }
 
-// parsed reads texts; an empty one is not known.
-func parsed[T any](t *testing.T, parse func(string) (T, error), texts []string) []T {
+// parseAll parses texts. An empty text yields the unknown address.
+func parseAll[T any](t *testing.T, parse func(string) (T, error), texts []string) []T {
 	t.Helper()
 	all := make([]T, len(texts))
 	for i, text := range texts {

@@ -1,11 +1,13 @@
 package bsds_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -14,33 +16,32 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
-// What is written is read back equal, also after it went through what prints go
-// through on their way.
-func TestWriteIsReadBack(t *testing.T) {
+// A report parses back unchanged, even after the reformatting it may suffer in transit.
+func TestWriteParseRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		want := drawPrint(t)
+		want := drawReport(t)
 		text := want.String()
-		for _, way := range ways {
-			if !rapid.Bool().Draw(t, way.name) {
+		for _, distortion := range distortions {
+			if !rapid.Bool().Draw(t, distortion.name) {
 				continue
 			}
-			if way.name == "wrapped" { // a name alone on its line says nothing of whose the addresses above are
+			if distortion.name == "wrapped" { // a name alone on its line would make the addresses above it ambiguous
 				want.Active[0] = slices.DeleteFunc(want.Active[0], func(log bsds.Log) bool { return !log.Start.Known() })
 				text = want.String()
 			}
-			text = way.change(t, text)
+			text = distortion.change(t, text)
 		}
 		got, err := bsds.Read([]byte(text))
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, text)
 		}
-		if diff := cmp.Diff(want, got, unlined); diff != "" {
+		if diff := cmp.Diff(want, got, ignoreLineNumbers); diff != "" {
 			t.Fatalf("%s in\n%s", diff, text)
 		}
 	})
 }
 
-var ways = []struct {
+var distortions = []struct {
 	name   string
 	change func(t *rapid.T, text string) string
 }{
@@ -71,17 +72,16 @@ var ways = []struct {
 	{"indented", func(_ *rapid.T, text string) string {
 		return "       " + strings.ReplaceAll(strings.ReplaceAll(text, "\n1", "\n "), "\n", "\n    ")
 	}},
-	{"messages of the job around it", func(_ *rapid.T, text string) string {
+	{"surrounded by job messages", func(_ *rapid.T, text string) string {
 		return " 10.16.57 JOB00123  IEF403I MQJU004 - STARTED\n" + text + "IEF404I MQJU004 - ENDED\n"
 	}},
 }
 
-// untimed leaves out times: where a print has the end of a log alone, it can't be
-// told from a beginning.
-var untimed = cmpopts.IgnoreFields(bsds.Log{}, "StartTime", "EndTime", "Created")
+// ignoreTimes is needed because a lone end time is indistinguishable from a start time.
+var ignoreTimes = cmpopts.IgnoreFields(bsds.Log{}, "StartTime", "EndTime", "Created")
 
-// FuzzRead: whatever is read is read back from what is written of it, with the
-// same log data sets, and nothing is given with an error.
+// Any report that parses must round-trip with the same log data sets, and an error must
+// come with an empty report.
 func FuzzRead(f *testing.F) {
 	files, err := filepath.Glob(filepath.Join("testdata", "*.txt"))
 	if err != nil || len(files) == 0 {
@@ -97,7 +97,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		p, err := bsds.Read(body)
 		if err != nil {
-			if diff := cmp.Diff(bsds.Print{}, p, unlined); diff != "" {
+			if diff := cmp.Diff(bsds.Print{}, p, ignoreLineNumbers); diff != "" {
 				t.Fatal(diff)
 			}
 			return
@@ -117,13 +117,13 @@ func FuzzRead(f *testing.F) {
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, text)
 		}
-		if diff := cmp.Diff([2][2][]bsds.Log{p.Active, p.Archive}, [2][2][]bsds.Log{again.Active, again.Archive}, unlined, untimed); diff != "" {
+		if diff := cmp.Diff([2][2][]bsds.Log{p.Active, p.Archive}, [2][2][]bsds.Log{again.Active, again.Archive}, ignoreLineNumbers, ignoreTimes); diff != "" {
 			t.Fatalf("%s in\n%s", diff, text)
 		}
 	})
 }
 
-// FuzzParse: what is read as an address is written as it was.
+// An address that parses must format to the same digits.
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{"", "000000529193", "B713 3C72 22C5", "00de3f00a0000000", "FFFFFFFFFFFF"} {
 		f.Add(text)
@@ -139,17 +139,16 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// A print of a thousand archives in both copies is read in no time to speak of: a
-// plan reads one of each of 32 members.
+// A plan parses one such report for each of up to 32 members.
 func BenchmarkRead(b *testing.B) {
 	var p bsds.Print
-	for side := range bsds.Copies {
+	for logCopy := range bsds.Copies {
 		for i := range 1000 {
 			start, _ := bsds.NewRBA(uint64(i)<<32, bsds.Eight)
 			end, _ := start.Add(1<<32 - 1)
 			lrsn, _ := bsds.NewLRSN(0xE4B100000000+uint64(i)<<24, bsds.Eight)
-			p.Archive[side] = append(p.Archive[side], bsds.Log{DataSet: "QMA1.ARCLOG1.A0000001", Start: start, End: end,
-				StartLRSN: lrsn, EndLRSN: lrsn, StartTime: base, EndTime: base, Created: base, Volume: "ARC001", Unit: "3390", Catalogued: bsds.Yes})
+			p.Archive[logCopy] = append(p.Archive[logCopy], bsds.Log{DataSet: "QMA1.ARCLOG1.A0000001", Start: start, End: end,
+				StartLRSN: lrsn, EndLRSN: lrsn, StartTime: baseTime, EndTime: baseTime, Created: baseTime, Volume: "ARC001", Unit: "3390", Catalogued: bsds.Yes})
 		}
 	}
 	text := []byte(p.String())
@@ -159,4 +158,88 @@ func BenchmarkRead(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// drawReport generates the BSDS of a queue manager with a gapless log in data sets of
+// varying size, most of them archived.
+func drawReport(t *rapid.T) bsds.Print {
+	d := logGenerator{T: t, width: rapid.SampledFrom([]bsds.Width{bsds.Six, bsds.Eight}).Draw(t, "width"), grouped: rapid.Bool().Draw(t, "grouped")}
+	d.next = rapid.Uint64Range(0, 1<<40).Draw(t, "first") << 2
+	d.clock = rapid.Uint64Range(0xE00000000000, 0xE10000000000).Draw(t, "clock")
+	p := bsds.Print{
+		DataSet: "QMA1.BSDS01", Member: "QMA1", Raw: rapid.Bool().Draw(t, "raw"), Version: rapid.IntRange(0, 2).Draw(t, "version"),
+		System: baseTime.Add(time.Duration(rapid.IntRange(0, 1e9).Draw(t, "system")) * 10 * time.Millisecond),
+	}
+	if d.grouped {
+		p.Group, p.Number = "QSG1", rapid.IntRange(1, 32).Draw(t, "number")
+	}
+	count := rapid.IntRange(0, 12).Draw(t, "archives")
+	for i := range count {
+		log := d.nextLog(fmt.Sprintf("QMA1.ARCLOG1.A%07d", i+1))
+		log.Volume, log.Unit = "ARC001", rapid.SampledFrom([]string{"", "3390", "TAPE"}).Draw(t, "unit")
+		log.Catalogued = rapid.SampledFrom([]bsds.YesNo{bsds.Unknown, bsds.Yes, bsds.No}).Draw(t, "catalogued")
+		p.Archive[0] = append(p.Archive[0], log)
+		second := log
+		second.DataSet = fmt.Sprintf("QMA1.ARCLOG2.A%07d", i+1)
+		p.Archive[1] = append(p.Archive[1], second)
+	}
+	for i := range rapid.IntRange(1, 4).Draw(t, "actives") {
+		log := d.nextLog(fmt.Sprintf("QMA1.LOGCOPY1.DS%02d", i+1))
+		log.Status, log.Truncated = bsds.NotReusable, rapid.Bool().Draw(t, "truncated")
+		p.Active[0] = append(p.Active[0], log)
+		p.HighestWritten = log.End
+	}
+	if rapid.Bool().Draw(t, "new") {
+		p.Active[0] = append(p.Active[0], bsds.Log{DataSet: "QMA1.LOGCOPY1.DS09", Status: bsds.New})
+	}
+	if count > 0 {
+		p.HighestOffloaded = p.Archive[0][count-1].End
+	}
+	p.WrittenAt = baseTime
+	p.Restarts = []bsds.Restart{{Active: bsds.Yes, EndRBA: p.HighestWritten}}
+	p.Checkpoints = []bsds.Checkpoint{{Start: p.Active[0][0].Start, End: p.Active[0][0].Start, At: baseTime}}
+	return p
+}
+
+var baseTime = time.Date(2026, 1, 28, 7, 1, 19, 4e8, time.UTC)
+
+type logGenerator struct {
+	*rapid.T
+	width       bsds.Width
+	grouped     bool
+	next, clock uint64
+	tenths      int
+}
+
+// nextLog generates the next log data set.
+func (d *logGenerator) nextLog(name string) bsds.Log {
+	size := rapid.Uint64Range(2, 1<<20).Draw(d.T, "size")
+	log := bsds.Log{DataSet: name, Start: d.rba(d.next), End: d.rba(d.next + size - 1), Created: baseTime.Truncate(time.Minute)}
+	d.next += size
+	log.StartTime = baseTime.Add(time.Duration(d.tenths) * 100 * time.Millisecond)
+	d.tenths += rapid.IntRange(0, 36000).Draw(d.T, "tenths")
+	log.EndTime = baseTime.Add(time.Duration(d.tenths) * 100 * time.Millisecond)
+	if d.grouped {
+		log.StartLRSN = d.lrsn(d.clock)
+		d.clock += rapid.Uint64Range(1, 1<<30).Draw(d.T, "span")
+		log.EndLRSN = d.lrsn(d.clock)
+		d.clock += rapid.Uint64Range(0, 1<<20).Draw(d.T, "pause")
+	}
+	return log
+}
+
+func (d *logGenerator) rba(value uint64) bsds.RBA {
+	rba, err := bsds.NewRBA(value, d.width)
+	if err != nil {
+		d.Fatal(err)
+	}
+	return rba
+}
+
+func (d *logGenerator) lrsn(value uint64) bsds.LRSN {
+	lrsn, err := bsds.NewLRSN(value, d.width)
+	if err != nil {
+		d.Fatal(err)
+	}
+	return lrsn
 }

@@ -9,41 +9,40 @@ import (
 	"time"
 )
 
-// layouts of times: what is of the log to the tenth of a second, what is of the
-// BSDS to the hundredth.
+// Time layouts. Log times are printed to tenths of a second, BSDS times to hundredths.
 const (
 	logTime   = "2006-01-02 15:04:05.0"
 	fileTime  = "DATE=2006-01-02 LTIME=15:04:05.00"
 	entryTime = "15:04"
 )
 
-// String gives the print that [Print.WriteTo] writes.
+// String returns the text that [Report.WriteTo] writes.
 func (p Print) String() string {
 	var b bytes.Buffer
-	_, _ = p.WriteTo(&b) // a Buffer takes everything
+	_, _ = p.WriteTo(&b) // writing to a Buffer cannot fail
 	return b.String()
 }
 
-// WriteTo writes the print as CSQJU004 would: the head, the tables of both copies
-// with a line each for the RBAs, times and LRSNs of a log data set, the
-// conditional restart records and the queue of checkpoints. [Read] reads it back,
-// but for fractions of a second that are not printed.
+// WriteTo writes the report as CSQJU004 would: the header, the log tables of both copies
+// (one line each for the RBAs, times and LRSNs of an entry), the conditional restart
+// records and the checkpoint queue. [Parse] reads it back unchanged, except for fractions
+// of a second that are not printed.
 func (p Print) WriteTo(w io.Writer) (int64, error) {
 	var b bytes.Buffer
-	p.writeHead(&b)
+	p.writeHeader(&b)
 	for i := range Copies {
 		writeLogs(&b, fmt.Sprintf("ACTIVE LOG COPY %d DATA SETS", i+1), p.Active[i], false)
 		writeLogs(&b, fmt.Sprintf("ARCHIVE LOG COPY %d DATA SETS", i+1), p.Archive[i], true)
 	}
-	p.writeTail(&b)
+	p.writeRestartsAndCheckpoints(&b)
 	return b.WriteTo(w)
 }
 
-func (p Print) writeHead(b *bytes.Buffer) {
+func (p Print) writeHeader(b *bytes.Buffer) {
 	box := " " + strings.Repeat("*", 79)
 	fmt.Fprintf(b, "1%s\n", box[1:])
 	if p.Member != "" || p.Group != "" {
-		fmt.Fprintf(b, " *  LOG MAP OF THE BSDS DATA SET BELONGING TO QMGR '%s' OF GROUP '%s'  *\n", orNone(p.Member), orNone(p.Group))
+		fmt.Fprintf(b, " *  LOG MAP OF THE BSDS DATA SET BELONGING TO QMGR '%s' OF GROUP '%s'  *\n", nameOrPlaceholder(p.Member), nameOrPlaceholder(p.Group))
 	}
 	fmt.Fprintf(b, "%s\n", box)
 	if p.DataSet != "" {
@@ -67,51 +66,51 @@ func (p Print) writeHead(b *bytes.Buffer) {
 		fmt.Fprintf(b, "       UTILITY TIMESTAMP - %s\n", p.Utility.Format(fileTime))
 	}
 	if p.HighestWritten.Known() {
-		fmt.Fprintf(b, "       HIGHEST RBA WRITTEN     %s  %s\n", p.HighestWritten, stampText(p.WrittenAt, logTime))
+		fmt.Fprintf(b, "       HIGHEST RBA WRITTEN     %s  %s\n", p.HighestWritten, formatTime(p.WrittenAt, logTime))
 	}
 	if p.HighestOffloaded.Known() {
 		fmt.Fprintf(b, "       HIGHEST RBA OFFLOADED   %s\n", p.HighestOffloaded)
 	}
 }
 
-func orNone(name string) string {
+func nameOrPlaceholder(name string) string {
 	if name == "" {
 		return "NO NAME"
 	}
 	return name
 }
 
-func stampText(at time.Time, layout string) string {
+func formatTime(at time.Time, layout string) string {
 	if at.IsZero() {
 		return ""
 	}
 	return at.Format(layout)
 }
 
-// writeLogs writes a table. It has columns for LRSNs when one of its logs has any.
+// writeLogs writes a log table, with LRSN columns if any log has an LRSN.
 func writeLogs(b *bytes.Buffer, heading string, logs []Log, archived bool) {
-	lrsns := slices.ContainsFunc(logs, func(log Log) bool { return log.StartLRSN.Known() || log.EndLRSN.Known() })
-	third := ""
-	if lrsns {
-		third = "/LRSN"
+	hasLRSNs := slices.ContainsFunc(logs, func(log Log) bool { return log.StartLRSN.Known() || log.EndLRSN.Known() })
+	lrsnHeading := ""
+	if hasLRSNs {
+		lrsnHeading = "/LRSN"
 	}
 	fmt.Fprintf(b, "0    %s\n", heading)
 	if archived && len(logs) == 0 {
 		fmt.Fprintln(b, " NO ARCHIVE DATA SETS DEFINED FOR THIS COPY")
 		return
 	}
-	fmt.Fprintf(b, " %-22s %-22s %-10s %s\n", "START RBA/TIME"+third, "END RBA/TIME"+third, "DATE/LTIME", "DATA SET INFORMATION")
+	fmt.Fprintf(b, " %-22s %-22s %-10s %s\n", "START RBA/TIME"+lrsnHeading, "END RBA/TIME"+lrsnHeading, "DATE/LTIME", "DATA SET INFORMATION")
 	fmt.Fprintf(b, " %-22s %-22s %-10s %s\n", "---------------------", "---------------------", "----------", "--------------------")
 	for _, log := range logs {
-		line := func(start, end, entry, said string) {
-			b.WriteString(strings.TrimRight(fmt.Sprintf(" %-22s %-22s %-10s %s", start, end, entry, said), " ") + "\n")
+		line := func(start, end, created, info string) {
+			b.WriteString(strings.TrimRight(fmt.Sprintf(" %-22s %-22s %-10s %s", start, end, created, info), " ") + "\n")
 		}
-		line(log.Start.String()+" /", log.End.String()+" /", stampText(log.Created, time.DateOnly), "DSN="+log.DataSet)
-		line(stampText(log.StartTime, logTime), stampText(log.EndTime, logTime), stampText(log.Created, entryTime), log.said(archived))
+		line(log.Start.String()+" /", log.End.String()+" /", formatTime(log.Created, time.DateOnly), "DSN="+log.DataSet)
+		line(formatTime(log.StartTime, logTime), formatTime(log.EndTime, logTime), formatTime(log.Created, entryTime), log.info(archived))
 		switch {
 		case log.StartLRSN.Known() && log.EndLRSN.Known():
 			line(log.StartLRSN.String(), log.EndLRSN.String(), "", "")
-		case log.StartLRSN.Known(): // one alone has its name, to be told from the next RBA
+		case log.StartLRSN.Known(): // label a single LRSN, or it would be parsed as the next RBA
 			line("STARTLRSN="+log.StartLRSN.String(), "", "", "")
 		case log.EndLRSN.Known():
 			line("", "ENDLRSN="+log.EndLRSN.String(), "", "")
@@ -119,8 +118,8 @@ func writeLogs(b *bytes.Buffer, heading string, logs []Log, archived bool) {
 	}
 }
 
-// said gives what a table says of a log data set beside its ranges.
-func (l Log) said(archived bool) string {
+// info returns the text of the DATA SET INFORMATION column.
+func (l Log) info(archived bool) string {
 	if !archived {
 		states := string(l.Status)
 		if l.Truncated && l.Status != Truncated {
@@ -131,16 +130,16 @@ func (l Log) said(archived bool) string {
 		}
 		return "STATUS=" + states
 	}
-	var said []string
+	var parts []string
 	for _, attribute := range []struct{ name, value string }{{"VOL", l.Volume}, {"UNIT", l.Unit}, {"CATALOGUED", l.Catalogued.String()}} {
 		if attribute.value != "" {
-			said = append(said, attribute.name+"="+attribute.value)
+			parts = append(parts, attribute.name+"="+attribute.value)
 		}
 	}
-	return strings.Join(said, " ")
+	return strings.Join(parts, " ")
 }
 
-func (p Print) writeTail(b *bytes.Buffer) {
+func (p Print) writeRestartsAndCheckpoints(b *bytes.Buffer) {
 	if len(p.Restarts) == 0 {
 		fmt.Fprintln(b, " CSQJ401E CSQRJPCR RESTART CONTROL RECORD NOT FOUND")
 	} else {

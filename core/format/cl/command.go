@@ -5,36 +5,34 @@ import (
 	"strings"
 )
 
-// Command is one CL command. Label, Library and Name are in capitals unless
-// they are names in double quotes; Label and Library may be empty.
+// Command is a CL command. Label, Library and Name are upper case unless they are in
+// double quotes. Label and Library may be empty.
 type Command struct {
 	Label   string
 	Library string
 	Name    string
-	Params  []Param // positional ones first, as CL demands
+	Params  []Param // positional parameters first, as CL requires
 }
 
-// Param is one parameter: KEYWORD(values), or a positional one, which has no
-// keyword. KEYWORD(A B) has two values, KEYWORD((A B)) has one that is a list,
-// KEYWORD() has none.
+// Param is a parameter: KEYWORD(values), or a positional one with an empty Keyword.
+// KEYWORD(A B) has two values, KEYWORD((A B)) has one list value, and KEYWORD() has none.
 type Param struct {
 	Keyword string
 	Values  []Value
 }
 
-// Error says where a text stops being CL. Line and Column count from 1, in the
-// physical lines of the text and in characters.
+// Error is a syntax error. Line and Column are 1-based and count physical lines and
+// characters.
 type Error struct {
 	Line, Column int
 	Text         string
 }
 
-// Error gives "line:column: text".
+// Error returns "line:column: text".
 func (e *Error) Error() string { return fmt.Sprintf("%d:%d: %s", e.Line, e.Column, e.Text) }
 
-// Get gives the parameter of a keyword, in any case: its only value, or a list
-// of its values when there are none or several. False when the keyword is not
-// there; positional parameters have no keyword, see [Command.Positional].
+// Get returns the value of the parameter with the given keyword, ignoring case, as
+// [Param.Value] does. It never matches a positional parameter.
 func (c Command) Get(keyword string) (Value, bool) {
 	for _, param := range c.Params {
 		if param.Keyword != "" && strings.EqualFold(param.Keyword, keyword) {
@@ -44,19 +42,7 @@ func (c Command) Get(keyword string) (Value, bool) {
 	return Value{}, false
 }
 
-// Positional gives the values that were given without a keyword, in order.
-func (c Command) Positional() []Value {
-	var values []Value
-	for _, param := range c.Params {
-		if param.Keyword == "" {
-			values = append(values, param.Value())
-		}
-	}
-	return values
-}
-
-// Value gives the parameter's only value, or a list of its values when there
-// are none or several.
+// Value returns the parameter's only value, or a list if it has none or several.
 func (p Param) Value() Value {
 	if len(p.Values) == 1 {
 		return p.Values[0]
@@ -64,8 +50,7 @@ func (p Param) Value() Value {
 	return Value{Kind: List, Values: p.Values}
 }
 
-// String prints the command on one line. Parse reads it back as the same
-// command.
+// String formats the command on one line. [Parse] reads it back unchanged.
 func (c Command) String() string {
 	var b strings.Builder
 	if c.Label != "" {
@@ -82,13 +67,135 @@ func (c Command) String() string {
 	return b.String()
 }
 
-// print puts brackets around a word that ends in a sign: at the end of a line
-// the sign would continue it.
+// print parenthesizes a word that ends in + or -, which would otherwise continue the
+// line.
 func (p Param) print(b *strings.Builder) {
-	if p.Keyword == "" && len(p.Values) == 1 && p.Values[0].atom() && !p.Values[0].signed() {
+	if p.Keyword == "" && len(p.Values) == 1 && p.Values[0].isScalar() && !p.Values[0].endsInSign() {
 		p.Values[0].print(b)
 		return
 	}
 	b.WriteString(p.Keyword)
 	printList(b, p.Values)
 }
+
+// Kind is the type of a [Value].
+type Kind uint8
+
+// Value kinds.
+const (
+	Word  Kind = iota // a name, number, special value, variable or operator: AMQA000008, *ALL, &LIB, LIB/NAME
+	Text              // a quoted string, without its quotes and with doubled quotes made single
+	Hex               // the upper-case digits of X'C1C2'
+	List              // (A B)
+	Keyed             // a word directly followed by a list: a keyword of a nested command, or %SST(...)
+)
+
+// Value is a parameter value. Text holds a word, a string, hexadecimal digits or the word
+// of a Keyed value. Values holds the elements of a List or Keyed value.
+type Value struct {
+	Kind   Kind
+	Text   string
+	Values []Value
+}
+
+// Qualified is a name of the form LIB/NAME. Library may be empty or a special value such
+// as *LIBL.
+type Qualified struct{ Library, Name string }
+
+// String returns LIB/NAME, or NAME if there is no library.
+func (q Qualified) String() string {
+	if q.Library == "" {
+		return q.Name
+	}
+	return q.Library + "/" + q.Name
+}
+
+// Qualified parses a word as NAME or LIB/NAME. The name may be generic or a special
+// value. It returns false for other kinds, empty parts and multiple qualifiers (as in job
+// names).
+func (v Value) Qualified() (Qualified, bool) {
+	if v.Kind != Word {
+		return Qualified{}, false
+	}
+	parts := splitQualified(v.Text)
+	switch {
+	case len(parts) == 1 && parts[0] != "":
+		return Qualified{Name: parts[0]}, true
+	case len(parts) == 2 && parts[0] != "" && parts[1] != "":
+		return Qualified{Library: parts[0], Name: parts[1]}, true
+	default:
+		return Qualified{}, false
+	}
+}
+
+// splitQualified splits at slashes that are not within double quotes.
+func splitQualified(text string) []string {
+	var parts []string
+	start, quoted := 0, false
+	for i, c := range text {
+		switch {
+		case c == '"':
+			quoted = !quoted
+		case c == '/' && !quoted:
+			parts, start = append(parts, text[start:i]), i+1
+		}
+	}
+	return append(parts, text[start:])
+}
+
+// Is reports whether v is the given word, such as *PRINT, ignoring case.
+func (v Value) Is(word string) bool { return v.Kind == Word && strings.EqualFold(v.Text, word) }
+
+// Walk calls visit for v and every value nested in it, outermost first.
+func (v Value) Walk(visit func(Value)) {
+	visit(v)
+	for _, inner := range v.Values {
+		inner.Walk(visit)
+	}
+}
+
+// String formats v in CL syntax. A Word that would not parse as one word is quoted.
+func (v Value) String() string {
+	var b strings.Builder
+	v.print(&b)
+	return b.String()
+}
+
+func (v Value) print(b *strings.Builder) {
+	switch v.Kind {
+	case Word:
+		if !isWord(v.Text) {
+			b.WriteString(quote(v.Text))
+			return
+		}
+		b.WriteString(v.Text)
+	case Text:
+		b.WriteString(quote(v.Text))
+	case Hex:
+		b.WriteString("X" + quote(v.Text))
+	case Keyed:
+		b.WriteString(v.Text)
+		printList(b, v.Values)
+	default:
+		printList(b, v.Values)
+	}
+}
+
+func (v Value) isScalar() bool { return v.Kind == Word || v.Kind == Text || v.Kind == Hex }
+
+func (v Value) endsInSign() bool {
+	return v.Kind == Word && (strings.HasSuffix(v.Text, "+") || strings.HasSuffix(v.Text, "-"))
+}
+
+func printList(b *strings.Builder, values []Value) {
+	b.WriteByte('(')
+	for i, value := range values {
+		if i > 0 {
+			b.WriteByte(' ')
+		}
+		value.print(b)
+	}
+	b.WriteByte(')')
+}
+
+func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

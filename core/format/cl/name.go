@@ -5,65 +5,62 @@ import (
 	"strings"
 )
 
-// nameChar tells what a simple name may go on with behind its first character.
-func nameChar(c rune) bool {
-	return nameStart(c) || '0' <= c && c <= '9' || c == '_' || c == '.' || 'a' <= c && c <= 'z'
+// isNameChar reports whether c may follow the first character of a simple name.
+func isNameChar(c rune) bool {
+	return isNameStart(c) || '0' <= c && c <= '9' || c == '_' || c == '.' || 'a' <= c && c <= 'z'
 }
 
-func nameStart(c rune) bool {
+func isNameStart(c rune) bool {
 	return 'A' <= c && c <= 'Z' || c == '$' || c == '#' || c == '@'
 }
 
-// wordChar tells what may stand in a word: names, special values, generic and
-// qualified names, variables, numbers and operators. Nothing else does outside
-// quotes; a semicolon, for one, is no CL.
-func wordChar(c rune) bool { return nameChar(c) || strings.ContainsRune("*/&%:+-=<>|,", c) }
+// isWordChar reports whether c may appear outside quotes in a name, special value,
+// variable, number or operator. A semicolon, for example, may not.
+func isWordChar(c rune) bool { return isNameChar(c) || strings.ContainsRune("*/&%:+-=<>|,", c) }
 
-// isWord tells whether the reader would take the text as one word and leave it
-// as it is.
+// isWord reports whether the parser would read text as a single word, unchanged.
 func isWord(text string) bool {
 	quoted := false
 	for i, c := range text {
 		switch {
 		case c == '"':
 			quoted = !quoted
-		case quoted && (c <= ' ' || c > '~'), !quoted && (!wordChar(c) || 'a' <= c && c <= 'z'):
+		case quoted && (c <= ' ' || c > '~'), !quoted && (!isWordChar(c) || 'a' <= c && c <= 'z'):
 			return false
-		case c == '*' && strings.HasSuffix(text[:i], "/") && !qualifies(text[:i-1], text[i+1:]):
+		case c == '*' && strings.HasSuffix(text[:i], "/") && !isQualifier(text[:i-1], text[i+1:]):
 			return false
 		}
 	}
 	return text != "" && !quoted
 }
 
-// qualifies tells whether /* between the two texts is the qualifier of a
-// special value, as in LIB/*ALL, and opens no comment.
-func qualifies(before, after string) bool {
+// isQualifier reports whether /* between before and after qualifies a special value, as
+// in LIB/*ALL, rather than opening a comment.
+func isQualifier(before, after string) bool {
 	if before == "" || after == "" {
 		return false
 	}
 	last := rune(before[len(before)-1])
-	return (nameChar(last) || last == '"') && nameChar(rune(after[0]))
+	return (isNameChar(last) || last == '"') && isNameChar(rune(after[0]))
 }
 
-// CheckName tells whether a text is the name of an IBM i object: 1 to 10
-// characters, the first a letter or one of $ # @, the others also digits, an
-// underscore or a full stop (MQ makes libraries such as QMSATURN.Q). A name in
-// double quotes may hold other characters, 1 to 8 of them. Lower case is not
-// folded here: a plain name has none. (CL, "Object naming rules".)
+// CheckName returns an error unless name is a valid IBM i object name: 1 to 10
+// characters, starting with an upper-case letter, $, # or @, followed by those or digits,
+// underscores or periods (MQ creates libraries such as QMSATURN.Q). A name in double
+// quotes has 1 to 8 characters from a wider set (CL, "Object naming rules").
 func CheckName(name string) error {
 	if inner, ok := unquoteName(name); ok {
 		return checkQuotedName(name, inner)
 	}
 	if name == "" || len(name) > 10 {
-		return fmt.Errorf("%q is no object name: a name has 1 to 10 characters", name)
+		return fmt.Errorf("invalid object name %q: must have 1 to 10 characters", name)
 	}
 	for i, c := range name {
-		if i == 0 && !nameStart(c) {
-			return fmt.Errorf("%q is no object name: a name begins with a letter or one of $ # @", name)
+		if i == 0 && !isNameStart(c) {
+			return fmt.Errorf("invalid object name %q: must begin with an upper-case letter, $, # or @", name)
 		}
-		if !nameChar(c) || 'a' <= c && c <= 'z' {
-			return fmt.Errorf("%q is no object name: %q cannot stand in it", name, c)
+		if !isNameChar(c) || 'a' <= c && c <= 'z' {
+			return fmt.Errorf("invalid object name %q: %q is not allowed", name, c)
 		}
 	}
 	return nil
@@ -78,42 +75,41 @@ func unquoteName(name string) (string, bool) {
 
 func checkQuotedName(name, inner string) error {
 	if inner == "" || len(inner) > 8 {
-		return fmt.Errorf("%q is no object name: a name in double quotes has 1 to 8 characters within them", name)
+		return fmt.Errorf("invalid object name %q: must have 1 to 8 characters inside the double quotes", name)
 	}
 	for _, c := range inner {
 		if c <= ' ' || c > '~' || strings.ContainsRune("*?'\"&()", c) {
-			return fmt.Errorf("%q is no object name: %q cannot stand in it", name, c)
+			return fmt.Errorf("invalid object name %q: %q is not allowed", name, c)
 		}
 	}
 	return nil
 }
 
-// foldName makes a name in double quotes plain when it needs no quotes: the
-// system takes "QSYS" and QSYS for the same object.
-func foldName(name string) string {
+// normalizeName removes unnecessary double quotes: "QSYS" and QSYS are the same object.
+func normalizeName(name string) string {
 	if inner, ok := unquoteName(name); ok && CheckName(inner) == nil {
 		return inner
 	}
 	return name
 }
 
-// checkQueueManager tells whether a text is the name of a queue manager: 1 to
-// 48 letters, digits and any of . / _ %.
+// checkQueueManager returns an error unless name has 1 to 48 letters, digits or any of .
+// / _ %.
 func checkQueueManager(name string) error {
 	if name == "" || len(name) > 48 {
-		return fmt.Errorf("%q is no queue manager name: a name has 1 to 48 characters", name)
+		return fmt.Errorf("invalid queue manager name %q: must have 1 to 48 characters", name)
 	}
 	for _, c := range name {
 		if !('A' <= c && c <= 'Z' || 'a' <= c && c <= 'z' || '0' <= c && c <= '9' || strings.ContainsRune("./_%", c)) {
-			return fmt.Errorf("%q is no queue manager name: %q cannot stand in it", name, c)
+			return fmt.Errorf("invalid queue manager name %q: %q is not allowed", name, c)
 		}
 	}
 	return nil
 }
 
-// keyword tells whether a text is a parameter's keyword or the word of a
-// special value: 1 to 10 capitals and digits, a capital first.
-func keyword(text string) bool {
+// isKeyword reports whether text is a parameter keyword or a special value without its
+// asterisk: 1 to 10 upper-case letters and digits, starting with a letter.
+func isKeyword(text string) bool {
 	for i, c := range text {
 		if !('A' <= c && c <= 'Z' || i > 0 && '0' <= c && c <= '9') {
 			return false
@@ -122,8 +118,8 @@ func keyword(text string) bool {
 	return text != "" && len(text) <= 10
 }
 
-// capitals folds ASCII letters, as CL does outside quotes.
-func capitals(c rune) rune {
+// upperASCII converts ASCII letters to upper case, as CL does outside quotes.
+func upperASCII(c rune) rune {
 	if 'a' <= c && c <= 'z' {
 		return c - 'a' + 'A'
 	}

@@ -7,28 +7,28 @@ import (
 	"time"
 )
 
-// busy gives about 16 MB of a log as a busy queue manager writes it: channels
-// that come and go, and now and then what matters here.
-func busy(layout Layout) string {
+// busyLog returns about 16 MB of a busy queue manager's log: mostly channel messages,
+// with occasional recovery points.
+func busyLog(layout Layout) string {
 	explanation := strings.Repeat("The channel program running under process ID 14156032 for channel 'TO.GUA400S' ended abnormally. ", 4)
 	at := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 	var log strings.Builder
 	for i := 0; log.Len() < 16<<20; i++ {
 		at = at.Add(321 * time.Millisecond)
 		stamp := at.Format(time.DateTime)
-		var m told
+		var m testMessage
 		switch {
 		case i%100 == 50:
-			m = restart("PROD.PAYMENTS.QM01", stamp, fmt.Sprintf("S%07d.LOG", i/100))
+			m = restartMessage("PROD.PAYMENTS.QM01", stamp, fmt.Sprintf("S%07d.LOG", i/100))
 		case i%100 == 51:
-			m = media("PROD.PAYMENTS.QM01", stamp, fmt.Sprintf("S%07d.LOG", i/200))
+			m = mediaMessage("PROD.PAYMENTS.QM01", stamp, fmt.Sprintf("S%07d.LOG", i/200))
 		case i%2 == 0:
-			m = message("AMQ9002", "PROD.PAYMENTS.QM01", stamp, "Channel 'TO.GUA400S' is starting.", "TO.GUA400S")
+			m = newMessage("AMQ9002", "PROD.PAYMENTS.QM01", stamp, "Channel 'TO.GUA400S' is starting.", "TO.GUA400S")
 		default:
-			m = message("AMQ9202", "PROD.PAYMENTS.QM01", stamp, "Remote host 'gua400r (10.168.1.36) (1480)' not available, retry later.", "gua400r (10.168.1.36) (1480)", "TCP/IP", "TO.GUA400S")
+			m = newMessage("AMQ9202", "PROD.PAYMENTS.QM01", stamp, "Remote host 'gua400r (10.168.1.36) (1480)' not available, retry later.", "gua400r (10.168.1.36) (1480)", "TCP/IP", "TO.GUA400S")
 			m.severity, m.explanation = "E", explanation
 		}
-		log.WriteString(m.in(layout, modern))
+		log.WriteString(m.format(layout, modernStyle))
 	}
 	return log.String()
 }
@@ -36,7 +36,7 @@ func busy(layout Layout) string {
 func BenchmarkScan(b *testing.B) {
 	for _, layout := range []Layout{Text, JSON, Console} {
 		b.Run(layout.String(), func(b *testing.B) {
-			log := busy(layout)
+			log := busyLog(layout)
 			b.SetBytes(int64(len(log)))
 			b.ReportAllocs()
 			for b.Loop() {
@@ -58,7 +58,7 @@ func BenchmarkScan(b *testing.B) {
 func BenchmarkWatermarks(b *testing.B) {
 	for _, layout := range []Layout{Text, JSON} {
 		b.Run(layout.String(), func(b *testing.B) {
-			log := busy(layout)
+			log := busyLog(layout)
 			b.SetBytes(int64(len(log)))
 			b.ReportAllocs()
 			for b.Loop() {

@@ -7,11 +7,10 @@ import (
 	"slices"
 )
 
-// maxRemembered bounds how many records are remembered to know those that
-// come twice.
-const maxRemembered = 1 << 16
+// maxSeenRecords limits the number of record hashes kept for duplicate detection.
+const maxSeenRecords = 1 << 16
 
-// collector gathers what the logs of one queue manager tell.
+// collector accumulates the results from the error logs of one queue manager.
 type collector struct {
 	manager string
 	series  []*series
@@ -21,39 +20,38 @@ type collector struct {
 	starting bool // the current file has shown a log replay and no AMQ8003 or damage since
 }
 
-// noticeKey is what messages have in common that count as one notice.
-type noticeKey struct{ id, about string }
+// noticeKey identifies the messages that are counted as one notice.
+type noticeKey struct{ id, subject string }
 
-// notice gathers one in a series.
-type notice struct {
+// noticeTally counts one notice within a series.
+type noticeTally struct {
 	count  int
-	newest track
+	newest newestTracker
 }
 
 func newCollector(manager string) *collector {
 	return &collector{manager: manager, seed: maphash.MakeSeed()}
 }
 
-// file reads one log.
-func (c *collector) file(file File) error {
+func (c *collector) readFile(file File) error {
 	name := splitName(file.Name)
-	in := c.in(name)
-	in.numbers[name.number] = file.Name
+	ser := c.seriesFor(name)
+	ser.files[name.number] = file.Name
 	c.starting = false
 	for r, err := range Scan(file.Log) {
 		if err == nil {
 			at := position{-name.number, r.Offset}
-			c.record(file, in, &sighting{Sighting: Sighting{file.Name, r}, in: in, at: at})
-		} else if err := c.damage(file, in, err); err != nil {
+			c.addRecord(file, ser, &candidate{Sighting: Sighting{file.Name, r}, series: ser, pos: at})
+		} else if err := c.addDamage(file, ser, err); err != nil {
 			return err
 		}
-		in.filled[name.number] = true
+		ser.nonEmpty[name.number] = true
 	}
 	return nil
 }
 
-// damage takes an error that is damage, and gives any other back.
-func (c *collector) damage(file File, in *series, err error) error {
+// addDamage records err if it is a *Damage, and returns it otherwise.
+func (c *collector) addDamage(file File, ser *series, err error) error {
 	var damage *Damage
 	if !errors.As(err, &damage) {
 		return err
@@ -62,82 +60,81 @@ func (c *collector) damage(file File, in *series, err error) error {
 	number := splitName(file.Name).number
 	at := position{-number, damage.Offset}
 	if damage.Kind == Unfinished {
-		in.unfinished[number] = at
+		ser.unfinished[number] = at
 	} else {
-		in.damages[number] = at
+		ser.damages[number] = at
 	}
 	c.result.Damages++
 	if len(c.result.Damage) < maxListed {
-		c.result.Damage = append(c.result.Damage, Place{file.Name, damage})
+		c.result.Damage = append(c.result.Damage, FileDamage{file.Name, damage})
 	}
 	return nil
 }
 
-// record takes one record.
-func (c *collector) record(file File, in *series, s *sighting) {
-	whose := s.owner(c.manager)
-	in.learn(s.Record)
-	if whose == foreign || whose == unsaid && file.Shared {
+func (c *collector) addRecord(file File, ser *series, s *candidate) {
+	ownership := s.owner(c.manager)
+	ser.learnDateOrder(s.Record)
+	if ownership == ownerOther || ownership == ownerUnknown && file.Shared {
 		c.result.Foreign++
 		return
 	}
 	c.result.Records++
-	in.newest[Other].last(s)
-	m := meaningOf[s.ID]
-	switch m.of {
+	ser.newest[Other].addSimple(s)
+	m := catalogueByID[s.ID]
+	switch m.meaning {
 	case Other:
 	case RestartPoint, MediaPoint:
-		c.mark(in, s, m.of, whose)
+		c.addMark(ser, s, m.meaning, ownership)
 	case Created, Starting, Started, Ended:
-		s.afterReplay = m.of == Started && c.starting
-		c.starting = m.of == Starting
-		in.newest[m.of].add(s)
+		s.afterReplay = m.meaning == Started && c.starting
+		c.starting = m.meaning == Starting
+		ser.newest[m.meaning].add(s)
 	case LogStatistics:
-		in.newest[m.of].add(s)
+		ser.newest[m.meaning].add(s)
 	default:
-		c.notice(in, s, m)
+		c.addNotice(ser, s, m)
 	}
 }
 
-// mark takes a message that names a recovery point.
-func (c *collector) mark(in *series, s *sighting, of Meaning, whose owner) {
+// addMark records a message that names a recovery point.
+func (c *collector) addMark(ser *series, s *candidate, meaning Meaning, ownership owner) {
 	extent, err := s.Extent()
-	if whose == unsaid {
+	if ownership == ownerUnknown {
 		err = errors.Join(errors.New(s.ID+" does not name the queue manager"), err)
 	}
 	if err == nil {
 		s.extent = extent
-		in.newest[of].add(s)
+		ser.newest[meaning].add(s)
 		return
 	}
-	in.rejected[of].add(s)
+	ser.rejected[meaning].add(s)
 	c.result.Rejects++
 	if len(c.result.Rejected) < maxListed {
 		c.result.Rejected = append(c.result.Rejected, Rejected{s.Sighting, err})
 	}
 }
 
-// notice counts a message that a person should know of.
-func (c *collector) notice(in *series, s *sighting, m meaning) {
-	if c.again(in, s) {
+// addNotice counts a message that is reported to the administrator.
+func (c *collector) addNotice(ser *series, s *candidate, m catalogueEntry) {
+	if c.isDuplicate(ser, s) {
 		return
 	}
 	key := noticeKey{id: s.ID}
-	if m.each != nil && len(in.notices) < maxListed {
-		key.about = m.each(s.Record)
+	if m.subject != nil && len(ser.notices) < maxListed {
+		key.subject = m.subject(s.Record)
 	}
-	n := in.notices[key]
+	n := ser.notices[key]
 	if n == nil {
-		n = new(notice)
-		in.notices[key] = n
+		n = new(noticeTally)
+		ser.notices[key] = n
 	}
 	n.count++
 	n.newest.add(s)
 }
 
-// again tells whether a record was in the series already: the log was rotated
-// between the reading of two files.
-func (c *collector) again(in *series, s *sighting) bool {
+// isDuplicate reports whether the series already had this record, which happens if the
+// log rotates between reading two files.
+func (c *collector) isDuplicate(ser *series, s *candidate) bool {
 	var h maphash.Hash
 	h.SetSeed(c.seed)
 	for _, part := range []string{s.ID, s.Date, s.Time.String(), s.Process, s.Text} {
@@ -145,26 +142,26 @@ func (c *collector) again(in *series, s *sighting) bool {
 		h.WriteByte(0)
 	}
 	sum := h.Sum64()
-	if in.twins[sum] {
+	if ser.seen[sum] {
 		return true
 	}
-	if len(in.twins) < maxRemembered {
-		in.twins[sum] = true
+	if len(ser.seen) < maxSeenRecords {
+		ser.seen[sum] = true
 	}
 	return false
 }
 
-// marks puts together what was gathered.
+// marks builds the result.
 func (c *collector) marks() Marks {
-	// Where nothing tells which of two is newer, the order of the files must not.
-	slices.SortFunc(c.series, func(a, b *series) int { return cmp.Compare(a.name.with(0), b.name.with(0)) })
+	// Sort so that ties do not depend on the order in which the files were passed.
+	slices.SortFunc(c.series, func(a, b *series) int { return cmp.Compare(a.name.withNumber(0), b.name.withNumber(0)) })
 	m := &c.result
 	m.Complete = len(c.series) > 0
-	for _, in := range c.series {
-		m.Gaps = append(m.Gaps, in.gaps()...)
-		_, unfinished := in.unfinished[in.first()]
+	for _, ser := range c.series {
+		m.Gaps = append(m.Gaps, ser.gaps()...)
+		_, unfinished := ser.unfinished[ser.newestFileNumber()]
 		m.Unfinished = m.Unfinished || unfinished
-		m.Complete = m.Complete && !in.rotatedAway()
+		m.Complete = m.Complete && !ser.mayHaveDiscarded()
 	}
 	m.Restart, m.Media = c.newestMark(RestartPoint), c.newestMark(MediaPoint)
 	m.Newest = c.newest(Other)
@@ -174,26 +171,26 @@ func (c *collector) marks() Marks {
 			m.Statistics = &Statistics{n[0], n[1], n[2], *s}
 		}
 	}
-	c.putNotices(m)
+	c.mergeNotices(m)
 	return *m
 }
 
-// putNotices puts the notices of all series together. Each series has a
-// message once, so the largest count of any is how many there were.
-func (c *collector) putNotices(m *Marks) {
+// mergeNotices combines the notices of all series. The same message appears once in each
+// series, so the count is the maximum, not the sum.
+func (c *collector) mergeNotices(m *Marks) {
 	counts := make(map[noticeKey]int)
-	candidates := make(map[noticeKey][]sighting)
-	for _, in := range c.series {
-		for key, n := range in.notices {
+	candidates := make(map[noticeKey][]candidate)
+	for _, ser := range c.series {
+		for key, n := range ser.notices {
 			counts[key] = max(counts[key], n.count)
 			candidates[key] = append(candidates[key], n.newest.candidates()...)
 		}
 	}
 	for key, list := range candidates {
-		newest := best(list).Sighting
+		newest := newestOf(list).Sighting
 		meaning := newest.Meaning()
 		if percent, found := newest.percent(); meaning == FileSystemUse && found {
-			m.FileSystems = append(m.FileSystems, FileSystem{key.about, percent, newest})
+			m.FileSystems = append(m.FileSystems, FileSystem{key.subject, percent, newest})
 			continue
 		}
 		m.Notices = append(m.Notices, Notice{meaning, newest, counts[key]})

@@ -5,13 +5,12 @@ import (
 	"strings"
 )
 
-// The console of a container, "basic":
+// A container's console in the "basic" format has lines like this:
 //
 //	2025-10-27 14:19:42.542 | 2025-10-27T19:19:42.003Z AMQ7229I: ... [ArithInsert1(4), CommentInsert1(QM1)]
 //
-// The first stamp is of whoever collected the console; the second is the
-// message's (case 30). Either may stand alone. What the container itself and its
-// web server print there is passed over.
+// The first timestamp comes from the log collector and the second from the message.
+// Either may be absent. Output of the container itself and of its web server is skipped.
 
 const (
 	stampForm   = "0000-00-00T00:00:00"
@@ -19,41 +18,40 @@ const (
 	fractionMax = len(".000000000")
 )
 
-// stamped tells whether a line begins with a time.
-func stamped(text []byte) bool {
+func startsWithTimestamp(text []byte) bool {
 	if len(text) < stampLength {
 		return false
 	}
 	for i, c := range []byte(stampForm) {
 		switch {
-		case c == '0' && !digit(text[i]), c != '0' && c != 'T' && text[i] != c, c == 'T' && text[i] != 'T' && text[i] != ' ':
+		case c == '0' && !isDigit(text[i]), c != '0' && c != 'T' && text[i] != c, c == 'T' && text[i] != 'T' && text[i] != ' ':
 			return false
 		}
 	}
 	return true
 }
 
-// stampBefore finds where the time begins that ends a text, before its Z; -1
-// when none does.
-func stampBefore(text []byte) int {
+// trailingTimestamp returns the start of the timestamp that text ends with (without its
+// Z), or -1.
+func trailingTimestamp(text []byte) int {
 	i := len(text)
-	for i > 0 && digit(text[i-1]) {
+	for i > 0 && isDigit(text[i-1]) {
 		i--
 	}
 	at := len(text) - stampLength
 	if n := len(text) - i; i > 0 && (text[i-1] == '.' || text[i-1] == ',') && n > 0 && n < fractionMax {
 		at = i - 1 - stampLength
 	}
-	if at < 0 || !stamped(text[at:]) || text[at+len("0000-00-00")] != 'T' {
+	if at < 0 || !startsWithTimestamp(text[at:]) || text[at+len("0000-00-00")] != 'T' {
 		return -1
 	}
 	return at
 }
 
-// console reads the message of a console line, if it has one. Several in one
-// line are torn ones and a last that may be whole.
-func (s *scanner) console(l line) bool {
-	s.starts = messageStarts(s.starts[:0], l.text)
+// scanConsole reports the messages in a console line and whether there were any. If there
+// are several, all but the last are torn.
+func (s *scanner) scanConsole(l line) bool {
+	s.starts = appendMessageStarts(s.starts[:0], l.text)
 	starts := s.starts
 	for i, start := range starts {
 		r := Record{Layout: Console, Line: l.number, Offset: l.offset + int64(start.stamp)}
@@ -71,17 +69,17 @@ func (s *scanner) console(l line) bool {
 		case atEnd && r.Arith == [2]string{} && r.Comment == [3]string{}:
 			s.report(&Damage{Unfinished, r.ID, r.Line, r.Offset})
 		default:
-			s.record(r)
+			s.emit(r)
 		}
 	}
 	return len(starts) > 0
 }
 
-// messageStart is where the stamp and the text of a message begin.
+// messageStart holds the offsets of a message's timestamp and text.
 type messageStart struct{ stamp, text int }
 
-// messageStarts adds the messages of a console line.
-func messageStarts(found []messageStart, line []byte) []messageStart {
+// appendMessageStarts appends the start of each message in a console line to found.
+func appendMessageStarts(found []messageStart, line []byte) []messageStart {
 	for from := 0; ; {
 		n := bytes.Index(line[from:], []byte("Z AMQ"))
 		if n < 0 {
@@ -89,7 +87,7 @@ func messageStarts(found []messageStart, line []byte) []messageStart {
 		}
 		text := line[from+n+2:]
 		if id := idLength(text); id > 0 && id < len(text) && text[id] == ':' {
-			if at := stampBefore(line[from : from+n]); at >= 0 {
+			if at := trailingTimestamp(line[from : from+n]); at >= 0 {
 				found = append(found, messageStart{from + at, from + n + 2})
 			}
 		}
@@ -97,7 +95,7 @@ func messageStarts(found []messageStart, line []byte) []messageStart {
 	}
 }
 
-// insertsStart finds where the inserts of a message begin; -1: it has none.
+// insertsStart returns the offset of a message's insert list, or -1.
 func insertsStart(text string) int {
 	for at := 0; ; at++ {
 		n := strings.Index(text[at:], " [")
@@ -112,9 +110,9 @@ func insertsStart(text string) int {
 	}
 }
 
-// cutInserts takes the inserts off the text. False says that they begin and
-// don't end: the line is torn. An insert may hold commas and brackets, so its
-// end is the bracket that closes it.
+// cutInserts moves the inserts from r.Text into their fields. It returns false if the
+// list is unterminated, which means the line is torn. Inserts may contain commas and
+// parentheses, so each ends at its matching parenthesis.
 func (r *Record) cutInserts() bool {
 	r.Text = strings.TrimRight(r.Text, " \t\r")
 	at := insertsStart(r.Text)
@@ -128,8 +126,8 @@ func (r *Record) cutInserts() bool {
 		if start < 0 {
 			return false
 		}
-		end := closing(list[start:])
-		if end < 0 || !r.insert(list[:start], list[start+1:start+end]) {
+		end := matchingParen(list[start:])
+		if end < 0 || !r.setInsert(list[:start], list[start+1:start+end]) {
 			return false
 		}
 		list = list[start+end+1:]

@@ -5,25 +5,26 @@ import (
 	"time"
 )
 
-// The first line of a text record has its date in the locale of whoever wrote
-// it: 12/29/2018 11:31:51 PM, 29.12.2018 23:31:51, 2018年12月29日 23時31分51秒.
-// Six numbers are always there, in an order that one date alone may not tell.
+// The date in a text record is in the writer's locale, for example 12/29/2018 11:31:51
+// PM, 29.12.2018 23:31:51 or 2018年12月29日 23時31分51秒. It always has six
+// numbers, but a single date may not reveal their order.
 
-// order is how day, month and year stand.
-type order uint8
+// dateOrder is the order of day, month and year.
+type dateOrder uint8
 
 const (
-	dayFirst order = iota
+	dayFirst dateOrder = iota
 	monthFirst
 	yearFirst
-	orders
+	numDateOrders
 )
 
-// dateReadings is what a date stands for in each order; zero where it is none.
-type dateReadings [orders]time.Time
+// dateCandidates holds the time that a date means in each order, or zero if it is invalid
+// in that order.
+type dateCandidates [numDateOrders]time.Time
 
-// alone gives the time when all readings agree.
-func (d dateReadings) alone() (time.Time, Clock) {
+// unique returns the time if all valid candidates agree.
+func (d dateCandidates) unique() (time.Time, Clock) {
 	var found time.Time
 	for _, at := range d {
 		switch {
@@ -40,10 +41,10 @@ func (d dateReadings) alone() (time.Time, Clock) {
 	return found, Local
 }
 
-// readDate reads the date of a first line in every order in which it is one.
-func readDate(text string) dateReadings {
-	var d dateReadings
-	numbers, gaps, found := sixNumbers(text)
+// parseDate parses the date of a text record in every order.
+func parseDate(text string) dateCandidates {
+	var d dateCandidates
+	numbers, gaps, found := splitDate(text)
 	if !found {
 		return d
 	}
@@ -56,7 +57,7 @@ func readDate(text string) dateReadings {
 			n[i] = n[i]*10 + int(c-'0')
 		}
 	}
-	hour, found := hourOf(n[3], gaps[3]+" "+gaps[6])
+	hour, found := hour24(n[3], gaps[3]+" "+gaps[6])
 	if !found {
 		return d
 	}
@@ -65,7 +66,8 @@ func readDate(text string) dateReadings {
 			year += 2000
 		}
 		t := time.Date(year, time.Month(month), day, hour, n[4], n[5], 0, time.UTC)
-		// MQ is of 1993. A calendar with other years is not read.
+		// MQ was first released in 1993. Years outside this range belong to another
+		// calendar.
 		if t.Day() != day || int(t.Month()) != month || n[4] > 59 || n[5] > 60 || year < 1993 || year > 2100 {
 			return time.Time{}
 		}
@@ -77,24 +79,24 @@ func readDate(text string) dateReadings {
 	}
 	d[dayFirst] = at(n[2], n[1], n[0])
 	if strings.TrimSpace(gaps[1]) == "." {
-		return d // no locale writes the month first and points
+		return d // no locale puts the month first and separates with periods
 	}
 	d[monthFirst] = at(n[2], n[0], n[1])
-	if d == (dateReadings{}) && len(numbers[2]) != 4 {
-		d[yearFirst] = at(n[0], n[1], n[2]) // a year of two digits comes first only where nothing else fits
+	if d == (dateCandidates{}) && len(numbers[2]) != 4 {
+		d[yearFirst] = at(n[0], n[1], n[2]) // try a leading two-digit year only if no other order is valid
 	}
 	return d
 }
 
-// sixNumbers cuts a text into six runs of digits and what stands around them.
-func sixNumbers(text string) (numbers [6]string, gaps [7]string, found bool) {
+// splitDate splits text into six numbers and the text around them.
+func splitDate(text string) (numbers [6]string, gaps [7]string, found bool) {
 	for i := range numbers {
 		start := 0
-		for start < len(text) && !digit(text[start]) {
+		for start < len(text) && !isDigit(text[start]) {
 			start++
 		}
 		end := start
-		for end < len(text) && digit(text[end]) {
+		for end < len(text) && isDigit(text[end]) {
 			end++
 		}
 		if start == end {
@@ -106,31 +108,30 @@ func sixNumbers(text string) (numbers [6]string, gaps [7]string, found bool) {
 	return numbers, gaps, strings.IndexFunc(text, func(c rune) bool { return c >= '0' && c <= '9' }) < 0
 }
 
-// Words around the time of day: those that say nothing, and those for the
-// halves of the day. Others are not guessed.
+// Words around the time of day: fillers, and the words for AM and PM. A time with any
+// other word is rejected if it could be either.
 var (
-	idleWords = strings.NewReplacer("日", "", "일", "", "号", "", "時", "", "时", "", "시", "", "分", "", "분", "", "秒", "", "초", "",
+	fillerRemover = strings.NewReplacer("日", "", "일", "", "号", "", "時", "", "时", "", "시", "", "分", "", "분", "", "秒", "", "초", "",
 		".", "", ":", "", ",", "", "-", "", "\u00a0", "", "\u202f", "", " ", "", "\t", "")
-	forenoon  = []string{"am", "上午", "午前", "오전"}
-	afternoon = []string{"pm", "下午", "午後", "오후"}
+	amWords = []string{"am", "上午", "午前", "오전"}
+	pmWords = []string{"pm", "下午", "午後", "오후"}
 )
 
-// hourOf gives the hour of the day from the one that is written and the words
-// around the time.
-func hourOf(hour int, words string) (int, bool) {
-	words = strings.ToLower(idleWords.Replace(words))
+// hour24 converts an hour to the 24-hour clock, using the words around the time.
+func hour24(hour int, words string) (int, bool) {
+	words = strings.ToLower(fillerRemover.Replace(words))
 	switch {
 	case hour > 23:
 		return 0, false
 	case words == "", hour == 0, hour > 12:
 		return hour, true
 	}
-	for _, word := range forenoon {
+	for _, word := range amWords {
 		if strings.HasPrefix(words, word) {
 			return hour % 12, true
 		}
 	}
-	for _, word := range afternoon {
+	for _, word := range pmWords {
 		if strings.HasPrefix(words, word) {
 			return hour%12 + 12, true
 		}
@@ -138,18 +139,18 @@ func hourOf(hour int, words string) (int, bool) {
 	return 0, false
 }
 
-// dateBefore finds where the date begins that ends a text, blanks and a word
-// for half of the day behind it. Where the three numbers of a time are there but
-// those of a date are not (a month by its name), it begins with the text.
-func dateBefore(text []byte) (at int, found bool) {
+// trailingDate returns the start of the date that text ends with, allowing for trailing
+// blanks and AM or PM. If it finds a time but no numeric date (the month is spelled out),
+// it returns 0.
+func trailingDate(text []byte) (at int, found bool) {
 	i := len(text)
 	for n := range 6 {
 		gap := i
-		for i > 0 && !digit(text[i-1]) {
+		for i > 0 && !isDigit(text[i-1]) {
 			i--
 		}
 		end := i
-		for i > 0 && digit(text[i-1]) {
+		for i > 0 && isDigit(text[i-1]) {
 			i--
 		}
 		if i == end || gap-end > 24 || n > 0 && gap == end {

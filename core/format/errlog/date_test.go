@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestReadDate(t *testing.T) {
+func TestParseDate(t *testing.T) {
 	tests := []struct {
-		date, want string // empty: not known
+		date, want string // want is empty if the time is unknown
 		clock      Clock
 	}{
 		{"12/29/2018 11:31:51 PM", "2018-12-29 23:31:51", Local},
@@ -25,8 +25,8 @@ func TestReadDate(t *testing.T) {
 		{"2018年12月29日 下午11时31分51秒", "2018-12-29 23:31:51", Local},
 		{"2018/12/29 午前 11:31:51", "2018-12-29 11:31:51", Local},
 		{"29.12.2018 23.31.51", "2018-12-29 23:31:51", Local},
-		{"03/03/2018 23:31:51", "2018-03-03 23:31:51", Local}, // whichever comes first
-		{"29/12/18 11:31:51 nachm.", "", NoClock},             // not guessed
+		{"03/03/2018 23:31:51", "2018-03-03 23:31:51", Local}, // the same in both orders
+		{"29/12/18 11:31:51 nachm.", "", NoClock},             // unknown word for PM
 		{"29/12/18 13:31:51 Uhr", "2018-12-29 13:31:51", Local},
 		{"01/02/2018 23:31:51", "", Ambiguous},
 		{"01/02/03 23:31:51", "", Ambiguous},
@@ -43,7 +43,7 @@ func TestReadDate(t *testing.T) {
 		{"", "", NoClock},
 	}
 	for _, test := range tests {
-		at, clock := readDate(test.date).alone()
+		at, clock := parseDate(test.date).unique()
 		got := ""
 		if !at.IsZero() {
 			got = at.Format(time.DateTime)
@@ -54,9 +54,9 @@ func TestReadDate(t *testing.T) {
 	}
 }
 
-// Day and month that one date can't tell apart, other dates of the log may; and
-// so may the UTC time beside it.
-func TestResolve(t *testing.T) {
+// An ambiguous date is resolved by other dates in the log, or by the UTC time of a
+// record.
+func TestResolveDate(t *testing.T) {
 	utc := func(stamp string) Record {
 		r := Record{}
 		r.setTime(stamp)
@@ -68,23 +68,23 @@ func TestResolve(t *testing.T) {
 		date string
 		want string
 	}{
-		"nothing":                      {nil, "01/02/2018 23:31:51", ""},
-		"day first":                    {[]Record{{Date: "29/12/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
-		"month first":                  {[]Record{{Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
-		"two digits, not the day":      {[]Record{{Date: "03/04/31 23:31:51"}}, "01/02/03 23:31:51", ""},
-		"two digits, both ways":        {[]Record{{Date: "29/04/31 23:31:51"}, {Date: "31/04/29 23:31:51"}}, "01/02/03 23:31:51", ""},
-		"the locale changed":           {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
-		"another shape says nothing":   {[]Record{{Date: "29.12.2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
-		"UTC beside another":           {[]Record{with(utc("2018-02-03T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
-		"UTC beside another, month":    {[]Record{with(utc("2018-03-02T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
-		"the same day again is passed": {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "29/12/2017 23:31:52"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"nothing":                    {nil, "01/02/2018 23:31:51", ""},
+		"day first":                  {[]Record{{Date: "29/12/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"month first":                {[]Record{{Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
+		"two digits, not the day":    {[]Record{{Date: "03/04/31 23:31:51"}}, "01/02/03 23:31:51", ""},
+		"two digits, both ways":      {[]Record{{Date: "29/04/31 23:31:51"}, {Date: "31/04/29 23:31:51"}}, "01/02/03 23:31:51", ""},
+		"the locale changed":         {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
+		"other separator is ignored": {[]Record{{Date: "29.12.2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
+		"UTC beside another":         {[]Record{with(utc("2018-02-03T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"UTC beside another, month":  {[]Record{with(utc("2018-03-02T04:05:06Z"), "03/02/2018 05:05:06")}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
+		"repeated day is skipped":    {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "29/12/2017 23:31:52"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
 	}
 	for name, test := range tests {
-		in := newCollector("QM1").in(fileName{before: "x"})
+		ser := newCollector("QM1").seriesFor(fileName{before: "x"})
 		for _, r := range test.seen {
-			in.learn(r)
+			ser.learnDateOrder(r)
 		}
-		at, clock := in.resolve(test.date)
+		at, clock := ser.resolve(test.date)
 		got := ""
 		if clock == Local {
 			got = at.Format(time.DateTime)
@@ -95,18 +95,18 @@ func TestResolve(t *testing.T) {
 	}
 }
 
-// A stamp as MQ writes it is read as time.Parse reads it, or not at all.
-func TestThousandths(t *testing.T) {
+// The fast path agrees with time.Parse.
+func TestParseMQTimestamp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		n := func(most int, what string) int { return rapid.IntRange(0, most).Draw(t, what) }
+		n := func(limit int, label string) int { return rapid.IntRange(0, limit).Draw(t, label) }
 		stamp := fmt.Sprintf("%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", n(9999, "year"), n(13, "month"), n(32, "day"), n(25, "hour"), n(61, "minute"), n(61, "second"), n(999, "thousandths"))
 		want, err := time.Parse(time.RFC3339Nano, stamp)
-		if got, ok := thousandths(stamp); ok != (err == nil) || ok && !got.Equal(want) {
+		if got, ok := parseMQTimestamp(stamp); ok != (err == nil) || ok && !got.Equal(want) {
 			t.Fatalf("%s: %s, %v; want %s, %v", stamp, got, ok, want, err)
 		}
 	})
 	for _, other := range []string{"", "2026-05-01T12:34:56Z", "2026-05-01 12:34:56.789Z", "2026-05-01T12:34:56.789+", "2O26-05-01T12:34:56.789Z"} {
-		if at, ok := thousandths(other); ok {
+		if at, ok := parseMQTimestamp(other); ok {
 			t.Errorf("%q was read as %s", other, at)
 		}
 	}

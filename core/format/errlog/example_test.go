@@ -7,7 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/errlog"
 )
 
-// The media recovery point is told, the restart point is not: no plan.
+// This log reports the media recovery point but not the restart point.
 func ExampleWatermarks() {
 	log := `05/01/26 10:00:00 - Process(2272.1) User(mqm) Program(amqzmuc0)
                     Host(h1) Installation(Installation1)

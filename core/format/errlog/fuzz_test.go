@@ -9,28 +9,27 @@ import (
 	"testing"
 )
 
-func seeds(f *testing.F) {
+func addScanSeeds(f *testing.F) {
 	f.Helper()
-	a, b := restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG"), media("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
+	a, b := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG"), mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
 	a.comment, a.arith = [3]string{"QM1", "a (b, c)", "S0000128.LOG"}, [2]string{"7", "14.49"}
 	for _, layout := range []Layout{Text, JSON, Console} {
-		text := a.in(layout, modern)
+		text := a.format(layout, modernStyle)
 		f.Add([]byte(text))
-		f.Add([]byte(text[:len(text)/3] + b.in(layout, modern)))
+		f.Add([]byte(text[:len(text)/3] + b.format(layout, modernStyle)))
 		f.Add([]byte(text[:len(text)/2] + "\x00\x00" + text))
 	}
-	f.Add([]byte(a.asText(look{30, 22, "02.01.2006 15:04:05", 70, "\r\n"})))
+	f.Add([]byte(a.asText(textStyle{30, 22, "02.01.2006 15:04:05", 70, "\r\n"})))
 	f.Add([]byte("\ufeff{\"ibm_messageId\":\"AMQ7467I\",\"message\":\"\\u00e4\\\\\"}"))
 	f.Add([]byte("\xff\xfea\x00\n\x00\x00\xd8"))
 	f.Add([]byte(strings.Repeat(`{"host":`, 50)))
 }
 
-// Whatever the bytes: reading ends, records lie within the log, in order and
-// apart, each is found again when it stands alone behind others, and no record
-// comes of bytes that were none.
+// For any input, scanning terminates, records are well formed and in order, and the same
+// records are found when the input is surrounded by valid ones.
 func FuzzScan(f *testing.F) {
-	seeds(f)
-	sound := restart("QM9", "2026-05-01 10:00:00", "S0000128.LOG").asText(modern)
+	addScanSeeds(f)
+	valid := restartMessage("QM9", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
 	f.Fuzz(func(t *testing.T, log []byte) {
 		last := int64(-1)
 		var ids []string
@@ -46,7 +45,7 @@ func FuzzScan(f *testing.F) {
 				t.Fatal(err)
 			}
 			if r.Offset < last || r.Line < 1 || r.ID == "" || !strings.Contains(r.Text+r.ID, "AMQ") || len(r.Text) > maxLine {
-				t.Errorf("%+v behind %d", r, last)
+				t.Errorf("invalid record %+v after offset %d", r, last)
 			}
 			if (r.Clock == UTC || r.Clock == Local) == r.Time.IsZero() && r.Time.Year() != 1 {
 				t.Errorf("time %v by clock %d", r.Time, r.Clock)
@@ -56,12 +55,12 @@ func FuzzScan(f *testing.F) {
 			_, _ = r.Extent()
 		}
 		if len(log) > 1 && (log[0] >= 0xfe || log[0] == 0xef) {
-			return // what a byte order mark says is true of the whole log
+			return // a byte order mark affects the whole log
 		}
-		// A whole record in front takes nothing from what follows, and one
-		// behind is read whatever stands before it.
+		// A valid record before the input must not change the result, and one after it
+		// must always be found.
 		var again []string
-		for r, err := range Scan(io.MultiReader(strings.NewReader(sound), bytes.NewReader(log), strings.NewReader("\n"+sound))) {
+		for r, err := range Scan(io.MultiReader(strings.NewReader(valid), bytes.NewReader(log), strings.NewReader("\n"+valid))) {
 			if err == nil {
 				again = append(again, r.ID)
 			}
@@ -76,11 +75,10 @@ func FuzzScan(f *testing.F) {
 	})
 }
 
-// Whatever the logs: a mark is the extent of a message of the queue manager
-// that stands in one of them, and the newest of the kind by its own series.
+// For any input, a mark is the extent named in one of the queue manager's messages.
 func FuzzWatermarks(f *testing.F) {
-	f.Add([]byte(restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modern)), []byte(media("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)))
-	f.Add([]byte(restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asConsole(true)), []byte("\x00"))
+	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)), []byte(mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)))
+	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asConsole(true)), []byte("\x00"))
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		marks, err := Watermarks("QM1", File{Name: "AMQERR01.LOG", Log: bytes.NewReader(first)}, File{Name: "AMQERR02.LOG", Log: bytes.NewReader(second)})
 		if err != nil {
@@ -90,7 +88,7 @@ func FuzzWatermarks(f *testing.F) {
 			if mark == nil {
 				continue
 			}
-			if extent, err := mark.Seen.Extent(); err != nil || extent != mark.Extent || !mark.Seen.Is(id) || !mark.Seen.Of("QM1") {
+			if extent, err := mark.Seen.Extent(); err != nil || extent != mark.Extent || !mark.Seen.Is(id) || !mark.Seen.BelongsTo("QM1") {
 				t.Errorf("%s: %+v, %v", id, mark, err)
 			}
 			for _, rival := range mark.Rivals {
@@ -100,7 +98,7 @@ func FuzzWatermarks(f *testing.F) {
 			}
 		}
 		if marks.Records > 0 && marks.Newest == nil {
-			t.Error("records, and no newest")
+			t.Error("Newest is nil although there are records")
 		}
 	})
 }

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// The JSON layout: one object a line, and the file as a whole is no JSON. A
-// torn object is followed by the next in the same line (case 27).
+// A JSON log has one object per line; the file as a whole is not valid JSON. After a torn
+// object, the next one starts on the same line.
 
-// maxRestarts is how many torn objects are looked behind in one line.
+// maxRestarts limits how often parsing restarts within one line.
 const maxRestarts = 64
 
-// objectStarts are the ways in which records of MQ and of its container begin.
+// objectStarts are the prefixes of the records that MQ and its container write.
 var objectStarts = [][]byte{[]byte(`{"ibm_`), []byte(`{"host"`), []byte(`{"loglevel"`), []byte(`{"message"`), []byte(`{"type"`)}
 
-// nextObject finds where a record begins in a line; -1 when none does.
+// nextObject returns the offset of the next record in text, or -1.
 func nextObject(text []byte, from int) int {
 	for i := from; i < len(text); i++ {
 		n := bytes.Index(text[i:], objectStarts[0][:2])
@@ -34,19 +34,19 @@ func nextObject(text []byte, from int) int {
 
 func hasObject(text []byte) bool { return nextObject(text, 0) >= 0 }
 
-// objects reads the objects of a line from a byte on.
-func (s *scanner) objects(l line, at int) {
+// scanObjects reports the objects in a line, starting at offset at.
+func (s *scanner) scanObjects(l line, at int) {
 	text := string(l.text)
-	s.stray = false
+	s.inDamage = false
 	for restarts := 0; !s.done; restarts++ {
 		r := Record{Layout: JSON, Line: l.number, Offset: l.offset + int64(at)}
-		end, state := r.object(text[at:])
+		end, state := r.parseObject(text[at:])
 		rest := at + max(end, 1)
 		switch {
 		case state == objectRecord:
-			s.record(r)
-		case state == objectContradicts:
-			s.report(&Damage{Contradicts, r.ID, r.Line, r.Offset})
+			s.emit(r)
+		case state == objectInconsistent:
+			s.report(&Damage{Inconsistent, r.ID, r.Line, r.Offset})
 		case state == objectTorn && !l.ended && s.lo == s.hi && nextObject(l.text, rest) < 0:
 			s.report(&Damage{Unfinished, r.ID, r.Line, r.Offset})
 		case state == objectTorn:
@@ -54,62 +54,61 @@ func (s *scanner) objects(l line, at int) {
 		}
 		next := nextObject(l.text, rest)
 		if next < 0 || restarts == maxRestarts {
-			if state != objectTorn && !blank(l.text[rest:]) {
-				s.strayed(l, rest)
+			if state != objectTorn && !isBlank(l.text[rest:]) {
+				s.reportStray(l, rest)
 			}
 			return
 		}
-		if state != objectTorn && !blank(l.text[rest:next]) {
-			s.strayed(l, rest)
-			s.stray = false
+		if state != objectTorn && !isBlank(l.text[rest:next]) {
+			s.reportStray(l, rest)
+			s.inDamage = false
 		}
 		at = next
 	}
 }
 
-// objectState says what an object turned out to be.
+// objectState is the result of parsing an object.
 type objectState uint8
 
 const (
-	objectRecord      objectState = iota
-	objectOther                   // whole, but no message of a queue manager
-	objectContradicts             // whole, but it says two things
+	objectRecord       objectState = iota
+	objectOther                    // complete, but not a queue manager message
+	objectInconsistent             // complete, but with conflicting values
 	objectTorn
 )
 
-// object reads the object that a text begins with, and tells where it ends.
-// Two values for one key, or a message that begins with another id, are a
-// contradiction.
-func (r *Record) object(text string) (end int, state objectState) {
+// parseObject parses the object at the start of text into r and returns its end. Two
+// values for one key, or a message text with a different ID, make it inconsistent.
+func (r *Record) parseObject(text string) (end int, state objectState) {
 	o := objectReader{text: text}
-	if !o.is('{') {
+	if !o.accept('{') {
 		return 0, objectTorn
 	}
 	var fields objectFields
-	for first := true; !o.is('}'); first = false {
-		if !first && !o.is(',') {
-			return 0, r.torn(&fields)
+	for first := true; !o.accept('}'); first = false {
+		if !first && !o.accept(',') {
+			return 0, r.markTorn(&fields)
 		}
 		key, ok := o.quoted()
-		if !ok || !o.is(':') {
-			return 0, r.torn(&fields)
+		if !ok || !o.accept(':') {
+			return 0, r.markTorn(&fields)
 		}
 		value, ok := o.value()
-		if !ok || !fields.take(key, value) {
-			return 0, r.torn(&fields)
+		if !ok || !fields.set(key, value) {
+			return 0, r.markTorn(&fields)
 		}
 	}
-	return o.i, r.take(&fields)
+	return o.pos, r.setFields(&fields)
 }
 
-// objectFields are the values of an object that count.
+// objectFields holds the relevant values of an object.
 type objectFields struct {
-	values [fieldCount]string
-	twice  bool
-	r      Record // inserts alone
+	values   [fieldCount]string
+	conflict bool
+	inserts  Record // only Arith and Comment are used
 }
 
-// The fields of an object.
+// Indexes into objectFields.values.
 const (
 	fieldID = iota
 	fieldTime
@@ -123,9 +122,9 @@ const (
 	fieldCount
 )
 
-// fieldOf tells which field a key is. Documentation and records spell some
-// keys differently: ibm_messageID, ibm_messageId.
-func fieldOf(key string) int {
+// fieldIndex returns the index for a key, or -1. The documentation and real records spell
+// some keys differently: ibm_messageID and ibm_messageId.
+func fieldIndex(key string) int {
 	switch key {
 	case "ibm_messageId", "ibm_messageID":
 		return fieldID
@@ -149,45 +148,45 @@ func fieldOf(key string) int {
 	return -1
 }
 
-func (f *objectFields) take(key, value string) bool {
-	field := fieldOf(key)
+func (f *objectFields) set(key, value string) bool {
+	field := fieldIndex(key)
 	if field >= 0 || strings.HasPrefix(key, "ibm_commentInsert") {
 		var ok bool
-		if value, ok = unescaped(value); !ok {
+		if value, ok = unescape(value); !ok {
 			return false
 		}
 	}
 	if field < 0 {
-		// An arithmetic insert that is not used is 0; in text it is left out.
-		if insert, is := strings.CutPrefix(key, "ibm_"); is && (value != "0" || !strings.HasPrefix(insert, "arith")) {
-			f.r.insert(insert, value)
+		// An unused arithmetic insert is 0 in JSON and omitted in text.
+		if insert, found := strings.CutPrefix(key, "ibm_"); found && (value != "0" || !strings.HasPrefix(insert, "arith")) {
+			f.inserts.setInsert(insert, value)
 		}
 		return true
 	}
-	f.twice = f.twice || f.values[field] != "" && f.values[field] != value
+	f.conflict = f.conflict || f.values[field] != "" && f.values[field] != value
 	f.values[field] = value
 	return true
 }
 
-// unescaped gives what a string stands for. Bytes that are no UTF-8 stay as
-// they are where nothing is escaped.
-func unescaped(text string) (string, bool) {
+// unescape decodes the escapes in a JSON string. Invalid UTF-8 is preserved if there are
+// none.
+func unescape(text string) (string, bool) {
 	if strings.IndexByte(text, '\\') < 0 {
 		return text, true
 	}
-	var plain string
-	err := json.Unmarshal([]byte(`"`+text+`"`), &plain)
-	return plain, err == nil
+	var decoded string
+	err := json.Unmarshal([]byte(`"`+text+`"`), &decoded)
+	return decoded, err == nil
 }
 
-// torn keeps the id of an object that is not whole.
-func (r *Record) torn(f *objectFields) objectState {
+// markTorn keeps only the message ID of an incomplete object.
+func (r *Record) markTorn(f *objectFields) objectState {
 	r.setID(f.values[fieldID])
 	return objectTorn
 }
 
-// take makes the record of the fields of a whole object.
-func (r *Record) take(f *objectFields) objectState {
+// setFields fills in r from the fields of a complete object.
+func (r *Record) setFields(f *objectFields) objectState {
 	id := f.values[fieldID]
 	if n := r.setID(id); n == 0 || n != len(id) {
 		return objectOther
@@ -197,75 +196,74 @@ func (r *Record) take(f *objectFields) objectState {
 	r.QueueManager, r.Host = f.values[fieldManager], f.values[fieldHost]
 	r.Process, r.Program = f.values[fieldProcess], f.values[fieldProgram]
 	r.Version, r.Module = f.values[fieldVersion], f.values[fieldModule]
-	r.Arith, r.Comment = f.r.Arith, f.r.Comment
-	var said Record
-	if f.twice || said.setID(r.Text) > 0 && said.ID != r.ID {
-		return objectContradicts
+	r.Arith, r.Comment = f.inserts.Arith, f.inserts.Comment
+	var fromText Record
+	if f.conflict || fromText.setID(r.Text) > 0 && fromText.ID != r.ID {
+		return objectInconsistent
 	}
 	return objectRecord
 }
 
-// objectReader goes through one object.
+// objectReader tokenizes one JSON object.
 type objectReader struct {
 	text string
-	i    int
+	pos  int
 }
 
-// is passes blanks and the character c, when it is there.
-func (o *objectReader) is(c byte) bool {
-	for o.i < len(o.text) && (o.text[o.i] == ' ' || o.text[o.i] == '\t' || o.text[o.i] == '\r') {
-		o.i++
+// accept skips blanks, then consumes c if it is next.
+func (o *objectReader) accept(c byte) bool {
+	for o.pos < len(o.text) && (o.text[o.pos] == ' ' || o.text[o.pos] == '\t' || o.text[o.pos] == '\r') {
+		o.pos++
 	}
-	if o.i < len(o.text) && o.text[o.i] == c {
-		o.i++
+	if o.pos < len(o.text) && o.text[o.pos] == c {
+		o.pos++
 		return true
 	}
 	return false
 }
 
-// quoted reads a string, as it is written between its quotes.
+// quoted returns the contents of a string without unescaping them.
 func (o *objectReader) quoted() (string, bool) {
-	if !o.is('"') {
+	if !o.accept('"') {
 		return "", false
 	}
-	start := o.i
+	start := o.pos
 	for {
-		n := strings.IndexByte(o.text[o.i:], '"')
+		n := strings.IndexByte(o.text[o.pos:], '"')
 		if n < 0 {
 			return "", false
 		}
-		// The quote is part of the text behind an odd number of backslashes.
-		slash := strings.IndexByte(o.text[o.i:o.i+n], '\\')
+		// A quote after an odd number of backslashes is part of the string.
+		slash := strings.IndexByte(o.text[o.pos:o.pos+n], '\\')
 		if slash < 0 {
-			o.i += n + 1
-			return o.text[start : o.i-1], true
+			o.pos += n + 1
+			return o.text[start : o.pos-1], true
 		}
-		o.i += slash + 2
+		o.pos += slash + 2
 	}
 }
 
-// value reads a string or a number, and passes over what is neither: its text
-// is given as it stands.
+// value returns the contents of a string, or the raw text of any other value.
 func (o *objectReader) value() (string, bool) {
-	if o.is('"') {
-		o.i--
+	if o.accept('"') {
+		o.pos--
 		return o.quoted()
 	}
-	start := o.i
-	if o.i < len(o.text) && (o.text[o.i] == '{' || o.text[o.i] == '[') {
-		ok := o.nested()
-		return o.text[start:o.i], ok
+	start := o.pos
+	if o.pos < len(o.text) && (o.text[o.pos] == '{' || o.text[o.pos] == '[') {
+		ok := o.skipNested()
+		return o.text[start:o.pos], ok
 	}
-	for o.i < len(o.text) && (letter(o.text[o.i]) || digit(o.text[o.i]) || strings.IndexByte("+-.", o.text[o.i]) >= 0) {
-		o.i++
+	for o.pos < len(o.text) && (isLetter(o.text[o.pos]) || isDigit(o.text[o.pos]) || strings.IndexByte("+-.", o.text[o.pos]) >= 0) {
+		o.pos++
 	}
-	return o.text[start:o.i], o.i > start
+	return o.text[start:o.pos], o.pos > start
 }
 
-// nested passes over an object or a list, as those hold that add to a log.
-func (o *objectReader) nested() bool {
-	for depth := 0; o.i < len(o.text); {
-		switch o.text[o.i] {
+// skipNested skips an object or array, such as those that log collectors add.
+func (o *objectReader) skipNested() bool {
+	for depth := 0; o.pos < len(o.text); {
+		switch o.text[o.pos] {
 		case '"':
 			if _, ok := o.quoted(); !ok {
 				return false
@@ -275,11 +273,11 @@ func (o *objectReader) nested() bool {
 			depth++
 		case '}', ']':
 			if depth--; depth == 0 {
-				o.i++
+				o.pos++
 				return true
 			}
 		}
-		o.i++
+		o.pos++
 	}
 	return false
 }

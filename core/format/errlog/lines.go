@@ -1,52 +1,56 @@
 package errlog
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const (
-	chunk     = 128 << 10 // bytes read at once
-	maxLine   = 1 << 20   // a longer line is no record of MQ
-	maxRecord = 256 << 10 // of a text record: its header and its message
+	readSize  = 128 << 10
+	maxLine   = 1 << 20   // MQ never writes a longer line
+	maxRecord = 256 << 10 // header and message of a text record
 )
 
-// line is one line, or what of it stands before zero bytes or beyond maxLine.
+// line is a line of a log, or the part of one before zero bytes or the length limit.
 type line struct {
-	text   []byte // without the end of the line; valid until the next
+	text   []byte // without the line ending; valid until the next read
 	number int
 	offset int64
-	ended  bool // by an end of line
-	hole   bool // not a line but a run of zero bytes
-	long   bool // it goes on: the rest was passed over
+	ended  bool // followed by a line ending
+	hole   bool // a run of zero bytes instead of a line
+	long   bool // exceeds maxLine; the rest was skipped
 }
 
-// lines cuts a log into lines. It holds one line at a time.
-type lines struct {
+// lineReader splits a log into lines, using bounded memory.
+type lineReader struct {
 	src io.Reader
 	buf []byte
 	lo  int // next byte in buf
-	hi  int // end of what was read
+	hi  int // end of the data in buf
 	err error
 
-	zeroed bool // there may be zeros in what was read
+	hasZeros bool // buf may contain zero bytes
 
-	number int   // of the line that lo lies in
-	offset int64 // of lo
-	calls  int   // reads in a row that gave nothing
+	number     int   // line number at lo
+	offset     int64 // file offset of lo
+	emptyReads int   // consecutive reads that returned no data
 }
 
-func newLines(src io.Reader) *lines {
-	return &lines{src: src, buf: make([]byte, chunk), number: 1}
+func newLineReader(src io.Reader) *lineReader {
+	return &lineReader{src: src, buf: make([]byte, readSize), number: 1}
 }
 
-// next gives the next line. The error is io.EOF, or that of the source.
-func (l *lines) next() (line, error) {
+// next returns the next line, or io.EOF or a read error.
+func (l *lineReader) next() (line, error) {
 	seen := 0
 	for {
-		if l.zeroed && l.lo < l.hi && l.buf[l.lo] == 0 {
-			return l.zeros(), nil
+		if l.hasZeros && l.lo < l.hi && l.buf[l.lo] == 0 {
+			return l.skipZeros(), nil
 		}
 		rest := l.buf[l.lo:l.hi]
 		if n := bytes.IndexByte(rest[seen:], '\n'); n >= 0 {
@@ -54,7 +58,7 @@ func (l *lines) next() (line, error) {
 		}
 		seen = len(rest)
 		if seen >= maxLine {
-			return l.tooLong(), nil
+			return l.skipLongLine(), nil
 		}
 		if l.err != nil {
 			if seen > 0 {
@@ -66,10 +70,10 @@ func (l *lines) next() (line, error) {
 	}
 }
 
-// cut gives n bytes as a line, or fewer when zeros stand among them.
-func (l *lines) cut(n int, ended bool) line {
+// cut returns the next n bytes as a line, stopping early at a zero byte.
+func (l *lineReader) cut(n int, ended bool) line {
 	text := l.buf[l.lo : l.lo+n]
-	if l.zeroed {
+	if l.hasZeros {
 		if zero := bytes.IndexByte(text, 0); zero >= 0 {
 			text, ended = text[:zero], false
 		}
@@ -84,8 +88,7 @@ func (l *lines) cut(n int, ended bool) line {
 	return found
 }
 
-// zeros passes a run of zero bytes.
-func (l *lines) zeros() line {
+func (l *lineReader) skipZeros() line {
 	found := line{number: l.number, offset: l.offset, hole: true}
 	for {
 		rest := l.buf[l.lo:l.hi]
@@ -98,8 +101,8 @@ func (l *lines) zeros() line {
 	}
 }
 
-// tooLong gives the start of a line that is too long and passes the rest.
-func (l *lines) tooLong() line {
+// skipLongLine returns the start of an overlong line and skips the rest.
+func (l *lineReader) skipLongLine() line {
 	found := line{text: bytes.Clone(l.buf[l.lo : l.lo+256]), number: l.number, offset: l.offset, long: true}
 	for {
 		if n := bytes.IndexByte(l.buf[l.lo:l.hi], '\n'); n >= 0 {
@@ -115,13 +118,13 @@ func (l *lines) tooLong() line {
 	}
 }
 
-func (l *lines) skip(n int) {
+func (l *lineReader) skip(n int) {
 	l.lo += n
 	l.offset += int64(n)
 }
 
-// fill reads on behind what is left.
-func (l *lines) fill() {
+// fill reads more data after the unconsumed bytes.
+func (l *lineReader) fill() {
 	if l.lo > 0 {
 		l.hi = copy(l.buf, l.buf[l.lo:l.hi])
 		l.lo = 0
@@ -131,19 +134,51 @@ func (l *lines) fill() {
 	}
 	n, err := l.src.Read(l.buf[l.hi:])
 	l.hi += n
-	l.zeroed = bytes.IndexByte(l.buf[:l.hi], 0) >= 0
-	if l.calls++; n > 0 {
-		l.calls = 0
+	l.hasZeros = bytes.IndexByte(l.buf[:l.hi], 0) >= 0
+	if l.emptyReads++; n > 0 {
+		l.emptyReads = 0
 	}
-	if l.err = err; err == nil && l.calls > 100 {
+	if l.err = err; err == nil && l.emptyReads > 100 {
 		l.err = io.ErrNoProgress
 	}
 }
 
-// failed gives the error of the source, nil at the end of the log.
-func failed(err error) error {
+func ignoreEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
 	return err
+}
+
+// decodeBOM removes a byte order mark and, if it indicates UTF-16, converts the
+// log to UTF-8. Some Windows tools write UTF-16 when they copy a log. offset is
+// the offset of the first byte returned; for UTF-16, offsets count the converted
+// bytes.
+func decodeBOM(r io.Reader) (log io.Reader, offset int64) {
+	buffered := bufio.NewReaderSize(r, 16)
+	start, _ := buffered.Peek(3) // the next read returns the error again
+	switch {
+	case string(start) == "\xef\xbb\xbf":
+		n, _ := buffered.Discard(3)
+		return buffered, int64(n)
+	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasPrefix(start, []byte("\xfe\xff")):
+		decoder := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder()
+		return transform.NewReader(buffered, dropOddByte{decoder}), 0
+	}
+	return buffered, 0
+}
+
+// dropOddByte makes a UTF-16 decoder ignore half a code unit at the end of the
+// input. The decoder would produce U+FFFD, which Scan would report as damage.
+type dropOddByte struct{ transform.Transformer }
+
+func (d dropOddByte) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	if !atEOF {
+		return d.Transformer.Transform(dst, src, false)
+	}
+	nDst, nSrc, err = d.Transformer.Transform(dst, src[:len(src)&^1], true)
+	if err == nil {
+		nSrc = len(src)
+	}
+	return nDst, nSrc, err
 }

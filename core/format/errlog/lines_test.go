@@ -5,12 +5,14 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"unicode/utf16"
 )
 
-// endless gives the same text over and over.
-type endless struct{ text string }
+// repeatReader repeats its text forever.
+type repeatReader struct{ text string }
 
-func (e endless) Read(p []byte) (int, error) {
+func (e repeatReader) Read(p []byte) (int, error) {
 	n := 0
 	for n < len(p) {
 		n += copy(p[n:], e.text)
@@ -18,29 +20,52 @@ func (e endless) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Whatever a log is made of, and however long it is, little of it is held.
-func TestLinesHoldLittle(t *testing.T) {
+func TestScanUsesBoundedMemory(t *testing.T) {
 	header := "05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\nAMQ7467I: "
 	for name, text := range map[string]string{
 		"zeros": "\x00", "no end of line": "x", "short lines": "x\n", "one message": "x\n x\n", "objects": `{"host":{"host":"`,
 	} {
-		s := &scanner{lines: newLines(io.MultiReader(strings.NewReader(header), io.LimitReader(endless{text}, 8<<20))), yield: func(Record, error) bool { return true }}
+		s := &scanner{lineReader: newLineReader(io.MultiReader(strings.NewReader(header), io.LimitReader(repeatReader{text}, 8<<20))), yield: func(Record, error) bool { return true }}
 		s.run()
-		if held := cap(s.buf) + cap(s.spare.kept); held > 4<<20 {
+		if held := cap(s.buf) + cap(s.pendingBuf.text); held > 4<<20 {
 			t.Errorf("%s: %d bytes are held", name, held)
 		}
 	}
 }
 
-// still is a source that gives nothing and does not end.
-type still struct{}
+// stalledReader returns neither data nor an error.
+type stalledReader struct{}
 
-func (still) Read([]byte) (int, error) { return 0, nil }
+func (stalledReader) Read([]byte) (int, error) { return 0, nil }
 
-func TestLinesGiveUp(t *testing.T) {
-	for _, err := range Scan(still{}) {
+func TestScanStalledReader(t *testing.T) {
+	for _, err := range Scan(stalledReader{}) {
 		if !errors.Is(err, io.ErrNoProgress) {
 			t.Errorf("%v", err)
+		}
+	}
+}
+
+// Some Windows tools convert logs to UTF-16 when copying them.
+func TestScanUTF16(t *testing.T) {
+	log := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle) + "日志 😀\n"
+	for name, shifts := range map[string][2]int{"little": {0, 8}, "big": {8, 0}} {
+		var encoded strings.Builder
+		for _, unit := range utf16.Encode([]rune("\ufeff" + log)) {
+			encoded.WriteByte(byte(unit >> shifts[0]))
+			encoded.WriteByte(byte(unit >> shifts[1]))
+		}
+		got := scanAll(t, encoded.String())
+		if len(got.records) != 1 || len(got.damage) != 1 || got.records[0].QueueManager != "QM1" {
+			t.Errorf("%s: %+v", name, got)
+		}
+		// Input that is torn inside a code unit decodes without the last byte.
+		for _, torn := range []string{"", "x"} {
+			r, _ := decodeBOM(strings.NewReader(encoded.String() + torn))
+			decoded, err := io.ReadAll(iotest.OneByteReader(r))
+			if err != nil || string(decoded) != log {
+				t.Errorf("%s: %q, %v", name, decoded, err)
+			}
 		}
 	}
 }

@@ -6,95 +6,96 @@ import (
 	"io"
 )
 
-// maxListed bounds how many places of damage and unreadable messages are listed
-// one by one. All are counted.
+// maxListed limits how many damaged parts and rejected messages are listed individually.
+// All are counted.
 const maxListed = 100
 
-// File is one error log of a queue manager. The name tells how old it is:
-// AMQERR01 is the newest of its folder and kind, AMQERR03 the oldest.
+// File is one error log of a queue manager. Name determines its age: within a directory
+// and format, AMQERR01 is the newest and AMQERR03 the oldest.
 type File struct {
 	Name string
 	Log  io.Reader
-	// Shared: the log is not of one queue manager, as /var/mqm/errors. There a
-	// record that names no queue manager is nobody's.
+	// Shared marks a log that several queue managers write to, such as those in
+	// /var/mqm/errors. Its records are ignored unless they name the queue manager.
 	Shared bool
 }
 
-// Sighting is a record and the file it was seen in.
-type Sighting struct {
+// FileRecord is a record and the name of its file.
+type Sighting /*rename:Sighting:FileRecord*/ struct {
 	File string
 	Record
 }
 
-// String says where the record can be looked up.
+// String returns the message ID and the location of the record.
 func (s Sighting) String() string { return fmt.Sprintf("%s in %s, line %d", s.ID, s.File, s.Line) }
 
-// Mark is a recovery point as the newest message about it tells it.
+// Mark is a recovery point, taken from the newest message that reports it.
 type Mark struct {
 	Extent string
-	Seen   Sighting
-	// Rivals are other messages that may be the newest one, with other extents:
-	// a clock went back, or two files can't be put in order. The oldest extent
-	// of all is the one that holds under every reading.
-	Rivals []Rival
-	// Damaged: behind the message its log is damaged, so a newer one may be lost.
+	Seen/*rename:Seen:Source*/ Sighting
+	// Alternatives are messages with other extents that could also be the newest, because
+	// a clock was set back or two files cannot be ordered. Only the oldest of all these
+	// extents is safe in every case.
+	Rivals/*rename:Rivals:Alternatives*/ []Alternative
+	// Damaged is set if the log is damaged after the message, so a newer message may have
+	// been lost.
 	Damaged bool
-	// Unread: there is, or may be, a newer message of the kind that names no
-	// extent, or two.
-	Unread bool
-	// Outlived is a sign that the queue manager was created, started or ended
-	// that is not older than the message in every reading, by its place and by its
-	// time: a clock may have gone back. The message may be of an earlier life.
-	Outlived *Sighting
+	// NewerRejected is set if a message of the same kind that may be newer was rejected,
+	// for example because it names no extent or two.
+	Unread/*rename:Unread:NewerRejected*/ bool
+	// LaterLifecycleEvent is a message that the queue manager was created, started or
+	// ended and that is not certainly older than the mark by both position and time (a
+	// clock may have been set back). If it is set, the mark may come from an earlier run.
+	Outlived/*rename:Outlived:LaterLifecycleEvent*/ *Sighting
 }
 
-// Rival is another reading of a mark.
-type Rival struct {
+// Alternative is another message that could be the newest for a [Mark].
+type Alternative struct {
 	Extent string
-	Seen   Sighting
+	Seen/*rename:Seen:Source*/ Sighting
 }
 
-// Rejected is a message that names a recovery point and can't be used.
+// Rejected is a recovery point message that cannot be used.
 type Rejected struct {
-	Seen Sighting
-	Err  error
+	Source Sighting
+	Err    error
 }
 
-// Place is damage and the file it is in.
-type Place struct {
+// FileDamage is damage and the name of its file.
+type FileDamage struct {
 	File string
 	*Damage
 }
 
-// Notice is a message that a person should know of: the newest of its kind,
-// and how many there were.
+// Notice is a message of interest to the administrator, with its newest occurrence and
+// count.
 type Notice struct {
 	Meaning Meaning
 	Newest  Sighting
 	Count   int
 }
 
-// Statistics is what the newest AMQ7490 counts.
+// Statistics holds the extent counts from the newest AMQ7490.
 type Statistics struct {
 	Created, Reused, Deleted int64
-	Seen                     Sighting
+	Source                   Sighting
 }
 
-// FileSystem is what the newest AMQ5782 says of the file system of a path.
+// FileSystem is the usage of a file system, from the newest AMQ5782 for its path.
 type FileSystem struct {
 	Path    string
 	Percent float64
-	Seen    Sighting
+	Source  Sighting
 }
 
-// Marks is what the error logs of a queue manager tell. Whether it is too old
-// to be used the caller decides.
+// Marks summarizes the error logs of a queue manager. The caller decides whether the data
+// is too old to use.
 type Marks struct {
-	Restart *Mark // AMQ7467; nil: no message tells it
-	Media   *Mark // AMQ7468; nil: no message tells it
+	Restart *Mark // AMQ7467; nil if not found
+	Media   *Mark // AMQ7468; nil if not found
 
-	Newest  *Sighting // the newest record, of whatever message
-	Created *Sighting // AMQ8001: marks before it are of an earlier queue manager of the name
+	Newest  *Sighting // the newest record of any kind
+	Created *Sighting // AMQ8001; earlier marks belong to a previous queue manager of the same name
 	Started *Sighting // AMQ8003
 	Ended   *Sighting // AMQ8004
 
@@ -102,19 +103,19 @@ type Marks struct {
 	FileSystems []FileSystem
 	Notices     []Notice
 
-	Records    int        // read, of this queue manager or of none
-	Foreign    int        // of other queue managers, passed over
+	Records    int        // records of this queue manager, or that name none
+	Foreign    int        // skipped records of other queue managers
 	Rejected   []Rejected // at most 100
 	Rejects    int
-	Damage     []Place // at most 100
+	Damage     []FileDamage // at most 100
 	Damages    int
-	Complete   bool     // the logs go back to the first record there ever was: nothing was rotated away
-	Gaps       []string // files that must be there and were not given: a newer one, or one between
-	Unfinished bool     // the newest file of a kind ends within a record
+	Complete   bool     // the logs go back to the very first record; nothing was rotated away
+	Gaps       []string // files that must exist, because an older one does, but were not passed
+	Unfinished bool     // the newest file of a series ends inside a record
 }
 
-// Missing names the messages of the pair that no log has: a missing mark is
-// never zero, and never equal to the other (case 16).
+// Missing returns the IDs of the recovery point messages that no log contains. A missing
+// mark must not be treated as zero or as equal to the other mark.
 func (m Marks) Missing() []string {
 	var ids []string
 	if m.Restart == nil {
@@ -126,24 +127,23 @@ func (m Marks) Missing() []string {
 	return ids
 }
 
-// Watermarks reads the error logs of a queue manager, given in any order, and
-// gives its newest recovery points. The newest message counts, by its time and
-// then by its place, never the largest extent. The same record may stand in two
-// files: a log that was rotated while it was read, or that is written as text
-// and as JSON.
+// Watermarks returns the newest recovery points in a queue manager's error logs, which
+// may be passed in any order. Newest means by time and then by position, never the
+// highest extent number. A record may appear in two files if the log rotated while it was
+// read or is written as both text and JSON.
 //
-// Damage is no error. An error says that a log could not be read to its end:
-// what is given then must not be relied on.
+// Damage is not an error. An error means that a log could not be read to its end, and the
+// result must not be relied on.
 func Watermarks(queueManager string, files ...File) (Marks, error) {
 	if queueManager == "" {
-		return Marks{}, errors.New("reading error logs: no queue manager is named")
+		return Marks{}, errors.New("reading error logs: queue manager name is empty")
 	}
 	c := newCollector(queueManager)
-	var problems []error
+	var errs []error
 	for _, file := range files {
-		if err := c.file(file); err != nil {
-			problems = append(problems, fmt.Errorf("%s: %w", file.Name, err))
+		if err := c.readFile(file); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", file.Name, err))
 		}
 	}
-	return c.marks(), errors.Join(problems...)
+	return c.marks(), errors.Join(errs...)
 }

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// written is a log by its name.
-type written map[string]string
+// logFiles maps file names to contents.
+type logFiles map[string]string
 
-func (w written) read(tb testing.TB, manager string) Marks {
+func (w logFiles) read(tb testing.TB, manager string) Marks {
 	tb.Helper()
 	marks, err := Watermarks(manager, w.files()...)
 	if err != nil {
@@ -22,13 +22,13 @@ func (w written) read(tb testing.TB, manager string) Marks {
 	backwards := w.files()
 	slices.Reverse(backwards)
 	again, err := Watermarks(manager, backwards...)
-	if err != nil || say(again.Restart) != say(marks.Restart) || say(again.Media) != say(marks.Media) {
-		tb.Errorf("the order of the files matters: %s and %s, %s and %s, %v", say(marks.Restart), say(again.Restart), say(marks.Media), say(again.Media), err)
+	if err != nil || formatMark(again.Restart) != formatMark(marks.Restart) || formatMark(again.Media) != formatMark(marks.Media) {
+		tb.Errorf("result depends on file order: %s and %s, %s and %s, %v", formatMark(marks.Restart), formatMark(again.Restart), formatMark(marks.Media), formatMark(again.Media), err)
 	}
 	return marks
 }
 
-func (w written) files() []File {
+func (w logFiles) files() []File {
 	var names []string
 	for name := range w {
 		names = append(names, name)
@@ -41,18 +41,18 @@ func (w written) files() []File {
 	return files
 }
 
-// say puts a mark in short: its extent, its rivals, and what is doubtful.
-func say(m *Mark) string {
+// formatMark summarizes a mark: its extent, alternatives and flags.
+func formatMark(m *Mark) string {
 	if m == nil {
 		return "missing"
 	}
 	text := m.Extent
-	var rivals []string
+	var alternatives []string
 	for _, r := range m.Rivals {
-		rivals = append(rivals, r.Extent)
+		alternatives = append(alternatives, r.Extent)
 	}
-	slices.Sort(rivals)
-	for _, r := range rivals {
+	slices.Sort(alternatives)
+	for _, r := range alternatives {
 		text += " or " + r
 	}
 	if m.Damaged {
@@ -72,64 +72,68 @@ const (
 )
 
 func TestWatermarks(t *testing.T) {
-	r := func(at, extent string) string { return restart("QM1", "2026-05-01 "+at, extent).asText(modern) }
-	m := func(at, extent string) string { return media("QM1", "2026-05-01 "+at, extent).asText(modern) }
-	old := look{79, 20, "01/02/2006 03:04:05 PM", 70, "\n"}
+	r := func(at, extent string) string {
+		return restartMessage("QM1", "2026-05-01 "+at, extent).asText(modernStyle)
+	}
+	m := func(at, extent string) string {
+		return mediaMessage("QM1", "2026-05-01 "+at, extent).asText(modernStyle)
+	}
+	old := textStyle{79, 20, "01/02/2006 03:04:05 PM", 70, "\n"}
 	other := func(at string) string {
-		return message("AMQ6206", "QM1", "2026-05-01 "+at, "Command strmqm was issued.").asText(modern)
+		return newMessage("AMQ6206", "QM1", "2026-05-01 "+at, "Command strmqm was issued.").asText(modernStyle)
 	}
 	tests := map[string]struct {
-		logs           written
+		logs           logFiles
 		restart, media string
 	}{
-		"nothing":                    {written{log1: ""}, "missing", "missing"},
-		"a pair":                     {written{log1: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
-		"media rotated away":         {written{log1: r("10:00:00", "S0000128.LOG"), log2: "", log3: ""}, "S0000128.LOG", "missing"},
-		"restart rotated away":       {written{log1: m("10:00:00", "S0000104.LOG")}, "missing", "S0000104.LOG"},
-		"rotated, nothing yet in 01": {written{log1: "", log2: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
-		"the newest, not the largest": {written{
+		"nothing":                    {logFiles{log1: ""}, "missing", "missing"},
+		"a pair":                     {logFiles{log1: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
+		"media rotated away":         {logFiles{log1: r("10:00:00", "S0000128.LOG"), log2: "", log3: ""}, "S0000128.LOG", "missing"},
+		"restart rotated away":       {logFiles{log1: m("10:00:00", "S0000104.LOG")}, "missing", "S0000104.LOG"},
+		"rotated, nothing yet in 01": {logFiles{log1: "", log2: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
+		"the newest, not the largest": {logFiles{
 			log1: r("12:00:00", "S0000001.LOG") + m("12:00:00", "S9999998.LOG"),
 			log2: r("11:00:00", "S9999999.LOG") + m("11:00:00", "S9999990.LOG"),
 		}, "S0000001.LOG", "S9999998.LOG"},
-		"restored to an older state": {written{
+		"restored to an older state": {logFiles{
 			log1: r("10:00:00", "S0000900.LOG") + m("10:00:00", "S0000800.LOG") + r("12:00:00", "S0000500.LOG") + m("12:00:00", "S0000400.LOG"),
 		}, "S0000500.LOG", "S0000400.LOG"},
-		"one of the pair is newer": {written{log1: m("10:00:00", "S0000104.LOG") + r("11:00:00", "S0000130.LOG")}, "S0000130.LOG", "S0000104.LOG"},
-		"a clock that went back": {written{log1: r("12:00:00", "S0000128.LOG") + r("11:30:00", "S0000129.LOG") + m("11:30:00", "S0000104.LOG")},
+		"one of the pair is newer": {logFiles{log1: m("10:00:00", "S0000104.LOG") + r("11:00:00", "S0000130.LOG")}, "S0000130.LOG", "S0000104.LOG"},
+		"a clock that went back": {logFiles{log1: r("12:00:00", "S0000128.LOG") + r("11:30:00", "S0000129.LOG") + m("11:30:00", "S0000104.LOG")},
 			"S0000128.LOG or S0000129.LOG", "S0000104.LOG"},
-		"a clock that went back, the same extent": {written{log1: r("12:00:00", "S0000128.LOG") + r("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"the same second":                         {written{log1: r("12:00:00", "S0000128.LOG") + r("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"the same record in 01 and 02":            {written{log1: r("12:00:00", "S0000128.LOG"), log2: r("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"as text and as JSON":                     {written{log1: r("12:00:00", "S0000128.LOG"), json1: restart("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(false)}, "S0000128.LOG", "missing"},
-		"JSON is ahead":                           {written{log1: r("12:00:00", "S0000128.LOG"), json1: restart("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG", "missing"},
-		"text and JSON at once disagree":          {written{log1: r("12:00:00", "S0000128.LOG"), json1: restart("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG or S0000128.LOG", "missing"},
-		"replay start is no watermark":            {written{"console": message("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(true)}, "missing", "missing"},
-		"console":                                 {written{"console": media("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(true) + media("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(true)}, "missing", "S0000105.LOG or S0000104.LOG"},
-		"torn behind the mark":                    {written{log1: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")[:200] + other("11:00:00")}, "S0000128.LOG, damaged", "missing"},
-		"torn before the mark":                    {written{log1: r("09:00:00", "S0000127.LOG")[:200] + r("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"torn in the older file":                  {written{log1: r("10:00:00", "S0000128.LOG"), log2: r("09:00:00", "S0000127.LOG") + other("09:30:00")[:99]}, "S0000128.LOG", "missing"},
-		"an older file ends within one":           {written{log1: other("10:00:00"), log2: r("09:00:00", "S0000127.LOG") + r("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
-		"the last is being written":               {written{log1: r("10:00:00", "S0000128.LOG") + r("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
-		"the newest names two":                    {written{log1: r("10:00:00", "S0000128.LOG") + r("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
-		"an older one names none":                 {written{log1: r("10:00:00", "R0000128.LOG") + r("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"the only one names none":                 {written{log1: r("10:00:00", "R0000128.LOG")}, "missing", "missing"},
-		"of another queue manager":                {written{log1: r("10:00:00", "S0000128.LOG") + restart("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modern)}, "S0000128.LOG", "missing"},
-		"of another in a shared log":              {written{"/var/mqm/errors/AMQERR01.LOG": restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old) + restart("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(old)}, "S0000128.LOG", "missing"},
-		"7.0 does not name the manager":           {written{log1: restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old) + restart("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(old)}, "S0000128.LOG, unread", "missing"},
-		"7.0, ambiguous dates, by place":          {written{log1: restart("QM1", "2026-03-04 10:00:00", "S0000128.LOG").asText(old), log2: restart("QM1", "2026-02-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
-		"7.0, two files without a number":         {written{"a.txt": restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old), "b.txt": restart("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000120.LOG or S0000128.LOG", "missing"},
-		"the same, and other dates tell": {written{
-			"a.txt": restart("QM1", "2026-04-30 10:00:00", "S0000127.LOG").asText(old) + restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old),
-			"b.txt": restart("QM1", "2026-03-31 10:00:00", "S0000119.LOG").asText(old) + restart("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
-		"from 7.0 to 9.1": {written{log1: restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modern), log2: restart("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
+		"a clock that went back, the same extent": {logFiles{log1: r("12:00:00", "S0000128.LOG") + r("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"the same second":                         {logFiles{log1: r("12:00:00", "S0000128.LOG") + r("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"the same record in 01 and 02":            {logFiles{log1: r("12:00:00", "S0000128.LOG"), log2: r("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"as text and as JSON":                     {logFiles{log1: r("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(false)}, "S0000128.LOG", "missing"},
+		"JSON is ahead":                           {logFiles{log1: r("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG", "missing"},
+		"text and JSON at once disagree":          {logFiles{log1: r("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG or S0000128.LOG", "missing"},
+		"replay start is no watermark":            {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(true)}, "missing", "missing"},
+		"console":                                 {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(true) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(true)}, "missing", "S0000105.LOG or S0000104.LOG"},
+		"torn after the mark":                     {logFiles{log1: r("10:00:00", "S0000128.LOG") + m("10:00:00", "S0000104.LOG")[:200] + other("11:00:00")}, "S0000128.LOG, damaged", "missing"},
+		"torn before the mark":                    {logFiles{log1: r("09:00:00", "S0000127.LOG")[:200] + r("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"torn in the older file":                  {logFiles{log1: r("10:00:00", "S0000128.LOG"), log2: r("09:00:00", "S0000127.LOG") + other("09:30:00")[:99]}, "S0000128.LOG", "missing"},
+		"older file ends inside a record":         {logFiles{log1: other("10:00:00"), log2: r("09:00:00", "S0000127.LOG") + r("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
+		"the last is being written":               {logFiles{log1: r("10:00:00", "S0000128.LOG") + r("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
+		"the newest names two":                    {logFiles{log1: r("10:00:00", "S0000128.LOG") + r("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
+		"an older one names none":                 {logFiles{log1: r("10:00:00", "R0000128.LOG") + r("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"the only one names none":                 {logFiles{log1: r("10:00:00", "R0000128.LOG")}, "missing", "missing"},
+		"of another queue manager":                {logFiles{log1: r("10:00:00", "S0000128.LOG") + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modernStyle)}, "S0000128.LOG", "missing"},
+		"of another in a shared log":              {logFiles{"/var/mqm/errors/AMQERR01.LOG": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(old)}, "S0000128.LOG", "missing"},
+		"7.0 does not name the manager":           {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(old)}, "S0000128.LOG, unread", "missing"},
+		"7.0, ambiguous dates, by place":          {logFiles{log1: restartMessage("QM1", "2026-03-04 10:00:00", "S0000128.LOG").asText(old), log2: restartMessage("QM1", "2026-02-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
+		"7.0, two files without a number":         {logFiles{"a.txt": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old), "b.txt": restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000120.LOG or S0000128.LOG", "missing"},
+		"7.0, order resolved by other dates": {logFiles{
+			"a.txt": restartMessage("QM1", "2026-04-30 10:00:00", "S0000127.LOG").asText(old) + restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(old),
+			"b.txt": restartMessage("QM1", "2026-03-31 10:00:00", "S0000119.LOG").asText(old) + restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
+		"from 7.0 to 9.1": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle), log2: restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(old)}, "S0000128.LOG", "missing"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			marks := test.logs.read(t, "QM1")
-			got := [2]string{say(marks.Restart), say(marks.Media)}
+			got := [2]string{formatMark(marks.Restart), formatMark(marks.Media)}
 			want := [2]string{test.restart, test.media}
-			// Which of two is taken where nothing tells is not part of the promise.
-			if sorted(got) != sorted(want) {
+			// It is unspecified which of two tied messages becomes the mark.
+			if sortAlternatives(got) != sortAlternatives(want) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 			if (len(marks.Missing()) > 0) != (test.restart == "missing" || test.media == "missing") {
@@ -139,37 +143,36 @@ func TestWatermarks(t *testing.T) {
 	}
 }
 
-// sorted puts the alternatives of two marks in order.
-func sorted(marks [2]string) string {
+// sortAlternatives normalizes the order of the extents in formatted marks.
+func sortAlternatives(marks [2]string) string {
 	for i, mark := range marks {
-		head, doubts, _ := strings.Cut(mark, ",")
+		head, flags, _ := strings.Cut(mark, ",")
 		parts := strings.Split(head, " or ")
 		slices.Sort(parts)
-		marks[i] = strings.Join(parts, " or ") + doubts
+		marks[i] = strings.Join(parts, " or ") + flags
 	}
 	return fmt.Sprint(marks)
 }
 
-// What a caller needs to judge the marks, and what a person should know.
-func TestWatermarksFacts(t *testing.T) {
-	say := func(at, id, text string, comments ...string) string {
-		return message(id, "QM1", "2026-05-01 "+at, text, comments...).asText(modern)
+func TestWatermarksEventsAndNotices(t *testing.T) {
+	record := func(at, id, text string, comments ...string) string {
+		return newMessage(id, "QM1", "2026-05-01 "+at, text, comments...).asText(modernStyle)
 	}
-	log := say("09:00:00", "AMQ8003", "IBM MQ queue manager 'QM1' started using V9.1.0.0.", "9.1.0.0", "", "QM1") +
-		restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modern) +
-		say("10:00:00", "AMQ7490", "Log extent statistics: 55 created. 3 reused. 12 deleted.") +
-		say("10:01:00", "AMQ7472", "Object QL.A, type queue damaged.") +
-		say("10:02:00", "AMQ7472", "Object QL.B, type queue damaged.") +
-		say("10:03:00", "AMQ7472", "Object QL.A, type queue damaged.") +
-		say("10:04:00", "AMQ7463", "The log for queue manager QM1 is full.") +
-		say("10:04:00", "AMQ5782", "File system containing '/var/mqm/log/QM1' is 81% used, 9MB free.") +
-		say("10:05:00", "AMQ5782", "File system containing '/var/mqm/log/QM1' is 83% used, 8MB free.") +
-		say("10:05:00", "AMQ5782", "File system containing '/var/mqm/qmgrs/QM1' is 12% used, 8MB free.") +
-		say("10:06:00", "AMQ8004", "IBM MQ queue manager 'QM1' ended.") +
-		say("10:07:00", "AMQ6206", "Command strmqm was issued.") +
+	log := record("09:00:00", "AMQ8003", "IBM MQ queue manager 'QM1' started using V9.1.0.0.", "9.1.0.0", "", "QM1") +
+		restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle) +
+		record("10:00:00", "AMQ7490", "Log extent statistics: 55 created. 3 reused. 12 deleted.") +
+		record("10:01:00", "AMQ7472", "Object QL.A, type queue damaged.") +
+		record("10:02:00", "AMQ7472", "Object QL.B, type queue damaged.") +
+		record("10:03:00", "AMQ7472", "Object QL.A, type queue damaged.") +
+		record("10:04:00", "AMQ7463", "The log for queue manager QM1 is full.") +
+		record("10:04:00", "AMQ5782", "File system containing '/var/mqm/log/QM1' is 81% used, 9MB free.") +
+		record("10:05:00", "AMQ5782", "File system containing '/var/mqm/log/QM1' is 83% used, 8MB free.") +
+		record("10:05:00", "AMQ5782", "File system containing '/var/mqm/qmgrs/QM1' is 12% used, 8MB free.") +
+		record("10:06:00", "AMQ8004", "IBM MQ queue manager 'QM1' ended.") +
+		record("10:07:00", "AMQ6206", "Command strmqm was issued.") +
 		"04/30/26 10:0"
-	marks := written{log1: log, log2: "", log3: "", "/var/mqm/errors/AMQERR01.LOG": message("AMQ8001", "", "2026-05-01 08:00:00", "IBM MQ queue manager 'QM1' created.", "", "", "QM1").asText(modern) +
-		message("AMQ6206", "", "2026-05-01 12:00:00", "Command endmqm was issued.").asText(modern)}.read(t, "QM1")
+	marks := logFiles{log1: log, log2: "", log3: "", "/var/mqm/errors/AMQERR01.LOG": newMessage("AMQ8001", "", "2026-05-01 08:00:00", "IBM MQ queue manager 'QM1' created.", "", "", "QM1").asText(modernStyle) +
+		newMessage("AMQ6206", "", "2026-05-01 12:00:00", "Command endmqm was issued.").asText(modernStyle)}.read(t, "QM1")
 	at := func(s *Sighting) string {
 		if s == nil {
 			return ""
@@ -203,32 +206,31 @@ func TestWatermarksFacts(t *testing.T) {
 	}
 }
 
-// Whether files are missing, and whether the oldest records are still there.
-func TestWatermarksFiles(t *testing.T) {
-	whole := restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modern)
+func TestWatermarksMissingFiles(t *testing.T) {
+	complete := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
 	tests := map[string]struct {
-		logs       written
+		logs       logFiles
 		gaps       string
-		oldest     bool
+		complete   bool
 		unfinished bool
 	}{
-		"none":               {written{}, "", false, false},
-		"one":                {written{log1: whole}, "", true, false},
-		"three, two empty":   {written{log1: whole, log2: "", log3: ""}, "", true, false},
-		"three":              {written{log1: whole, log2: whole, log3: whole}, "", false, false},
-		"three, one damaged": {written{log1: whole, log2: whole, log3: "\x00"}, "", false, false},
-		"the newest is gone": {written{log2: whole, log3: whole}, log1, false, false},
-		"the middle is gone": {written{log1: whole, log3: whole}, log2, false, false},
-		"only the oldest":    {written{log3: whole}, log1 + " " + log2, false, false},
-		"a name with signs":  {written{"/q/QM%1d/errors/AMQERR03.LOG": whole, "/q/QM%1d/errors/AMQERR01.LOG": whole}, "/q/QM%1d/errors/AMQERR02.LOG", false, false},
-		"without a number":   {written{"console.txt": whole}, "", false, false},
-		"being written":      {written{log1: whole[:200], log2: whole}, "", true, true},
-		"an older one torn":  {written{log1: whole, log2: whole[:200]}, "", true, false},
-		"Windows":            {written{`C:\MQ\errors\AMQERR02.LOG`: whole, `C:\MQ\errors\AMQERR01.LOG`: whole}, "", true, false},
+		"none":                     {logFiles{}, "", false, false},
+		"one":                      {logFiles{log1: complete}, "", true, false},
+		"three, two empty":         {logFiles{log1: complete, log2: "", log3: ""}, "", true, false},
+		"three":                    {logFiles{log1: complete, log2: complete, log3: complete}, "", false, false},
+		"three, one damaged":       {logFiles{log1: complete, log2: complete, log3: "\x00"}, "", false, false},
+		"the newest is gone":       {logFiles{log2: complete, log3: complete}, log1, false, false},
+		"the middle is gone":       {logFiles{log1: complete, log3: complete}, log2, false, false},
+		"only the oldest":          {logFiles{log3: complete}, log1 + " " + log2, false, false},
+		"percent sign in the name": {logFiles{"/q/QM%1d/errors/AMQERR03.LOG": complete, "/q/QM%1d/errors/AMQERR01.LOG": complete}, "/q/QM%1d/errors/AMQERR02.LOG", false, false},
+		"without a number":         {logFiles{"console.txt": complete}, "", false, false},
+		"being written":            {logFiles{log1: complete[:200], log2: complete}, "", true, true},
+		"an older one torn":        {logFiles{log1: complete, log2: complete[:200]}, "", true, false},
+		"Windows":                  {logFiles{`C:\MQ\errors\AMQERR02.LOG`: complete, `C:\MQ\errors\AMQERR01.LOG`: complete}, "", true, false},
 	}
 	for name, test := range tests {
 		marks := test.logs.read(t, "QM1")
-		if got := strings.Join(marks.Gaps, " "); got != test.gaps || marks.Complete != test.oldest || marks.Unfinished != test.unfinished {
+		if got := strings.Join(marks.Gaps, " "); got != test.gaps || marks.Complete != test.complete || marks.Unfinished != test.unfinished {
 			t.Errorf("%s: gaps %q, oldest %v, unfinished %v", name, got, marks.Complete, marks.Unfinished)
 		}
 	}
@@ -236,18 +238,92 @@ func TestWatermarksFiles(t *testing.T) {
 
 func TestWatermarksErrors(t *testing.T) {
 	if _, err := Watermarks(""); err == nil {
-		t.Error("no name, and no error")
+		t.Error("no error for an empty queue manager name")
 	}
-	source := errors.New("the disk is gone")
-	_, err := Watermarks("QM1", File{Name: log1, Log: iotest.ErrReader(source)})
-	if !errors.Is(err, source) || !strings.Contains(err.Error(), log1) {
+	readErr := errors.New("the disk is gone")
+	_, err := Watermarks("QM1", File{Name: log1, Log: iotest.ErrReader(readErr)})
+	if !errors.Is(err, readErr) || !strings.Contains(err.Error(), log1) {
 		t.Error(err)
 	}
-	marks := written{log1: strings.Repeat(restart("QM1", "2026-05-01 10:00:00", "R0000128.LOG").asText(modern)+strings.Repeat("\x00", 3), 300)}.read(t, "QM1")
+	marks := logFiles{log1: strings.Repeat(restartMessage("QM1", "2026-05-01 10:00:00", "R0000128.LOG").asText(modernStyle)+strings.Repeat("\x00", 3), 300)}.read(t, "QM1")
 	if marks.Rejects != 300 || len(marks.Rejected) != maxListed || marks.Damages != 300 || len(marks.Damage) != maxListed {
 		t.Errorf("%d and %d rejected, %d and %d damages", marks.Rejects, len(marks.Rejected), marks.Damages, len(marks.Damage))
 	}
 	if err := marks.Rejected[0].Err; err == nil || !strings.Contains(err.Error(), "names no extent") {
 		t.Error(err)
 	}
+}
+
+// localRecord returns a record in the 7.x layout, which has only a local time.
+func localRecord(at, text string) string {
+	return "-------------------------------------------------------------------------------\n" +
+		at + " - Process(1.1) User(mqm) Program(amqzxma0)\n" + text + "\n\nEXPLANATION:\nx\nACTION:\nNone.\n" +
+		"----- amqzxma0.c : 1 ----------------------------------------------------------\n"
+}
+
+// A mark is current only if it follows every lifecycle event by both position and time.
+// Clocks can go back; local ones do every autumn.
+func TestLaterLifecycleEvent(t *testing.T) {
+	pair := func(at string) string {
+		return localRecord(at, "AMQ7467: The oldest log file required to start queue manager QM1 is S0000126.LOG.") +
+			localRecord(at, "AMQ7468: The oldest log file required to perform media recovery of queue manager QM1 is S0000125.LOG.")
+	}
+	event := func(at, id string) string { return localRecord(at, id+": queue manager QM1.") }
+	const early, middle, late = "10/25/2026 02:10:00", "10/25/2026 02:30:00", "10/25/2026 03:10:00"
+	for _, c := range []struct {
+		name   string
+		log    logFiles
+		wantID string
+	}{
+		{"no event", logFiles{"AMQERR01.LOG": pair(middle)}, ""},
+		{"start before the mark", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + pair(middle)}, ""},
+		{"start in the same second", logFiles{"AMQERR01.LOG": event(middle, "AMQ8003") + pair(middle)}, ""},
+		{"start after the mark with an earlier time", logFiles{"AMQERR01.LOG": pair(middle) + event(early, "AMQ8003")}, "AMQ8003"},
+		{"creation after the mark with an earlier time", logFiles{"AMQERR01.LOG": pair(middle) + event(early, "AMQ8001")}, "AMQ8001"},
+		{"end after the mark with an earlier time", logFiles{"AMQERR01.LOG": pair(middle) + event(early, "AMQ8004")}, "AMQ8004"},
+		{"start before the mark with a later time", logFiles{"AMQERR01.LOG": event(late, "AMQ8003") + pair(middle)}, "AMQ8003"},
+		{"start after the mark with the earliest time of two", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + pair(middle) + event("10/25/2026 02:05:00", "AMQ8003")}, "AMQ8003"},
+		{"the older file has the start", logFiles{"AMQERR02.LOG": event(early, "AMQ8003"), "AMQERR01.LOG": pair(middle)}, ""},
+		{"the newer file has the start, of an earlier time", logFiles{"AMQERR02.LOG": pair(middle), "AMQERR01.LOG": event(early, "AMQ8003")}, "AMQ8003"},
+		{"the older file has the start, of a later time", logFiles{"AMQERR02.LOG": event(late, "AMQ8003"), "AMQERR01.LOG": pair(middle)}, "AMQ8003"},
+	} {
+		marks := c.log.read(t, "QM1")
+		for _, mark := range []*Mark{marks.Restart, marks.Media} {
+			if got := laterEventID(mark); got != c.wantID {
+				t.Errorf("%s: later event = %q, want %q", c.name, got, c.wantID)
+			}
+		}
+	}
+	// The log replay messages also indicate a start, because AMQ8003 may be excluded from
+	// the log or rotated away.
+	for _, id := range []string{"AMQ7229", "AMQ7230", "AMQ7231", "AMQ7232", "AMQ7233", "AMQ7374"} {
+		marks := logFiles{"AMQERR01.LOG": pair(early) + event(middle, id)}.read(t, "QM1")
+		if got := laterEventID(marks.Restart); got != id {
+			t.Errorf("start indicated by %s: later event = %q", id, got)
+		}
+	}
+}
+
+// Records of different series can only be ordered by time.
+func TestLaterLifecycleEventInOtherSeries(t *testing.T) {
+	record := func(at, id string) string {
+		return fmt.Sprintf(`{"ibm_messageId":"%s","ibm_datetime":"2026-05-27T%s:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"%s: x"}`+"\n", id, at, id)
+	}
+	marks := func(at string) string { return record(at, "AMQ7467I") + record(at, "AMQ7468I") }
+	for at, want := range map[string]string{"09:59": "", "10:00": "AMQ8003", "10:01": "AMQ8003"} {
+		got := logFiles{"a/AMQERR01.json": marks("10:00"), "b/AMQERR01.json": record(at, "AMQ8003I")}.read(t, "QM1")
+		if id := laterEventID(got.Media); id != want {
+			t.Errorf("start at %s: later event = %q, want %q", at, id, want)
+		}
+	}
+	if got := (logFiles{"a/AMQERR01.json": record("09:00", "AMQ8003I") + marks("10:00")}).read(t, "QM1"); got.Restart.Outlived != nil {
+		t.Errorf("later event = %v, want none", got.Restart.Outlived)
+	}
+}
+
+func laterEventID(m *Mark) string {
+	if m == nil || m.Outlived == nil {
+		return ""
+	}
+	return strings.TrimRight(m.Outlived.ID, "IWEST")
 }

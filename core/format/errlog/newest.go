@@ -5,168 +5,167 @@ import (
 	"time"
 )
 
-// sighting is a record with what puts it in order.
-type sighting struct {
+// candidate is a record with the data needed to order it.
+type candidate struct {
 	Sighting
-	in     *series
-	at     position
-	extent string // of a mark
+	series *series
+	pos    position
+	extent string // for recovery point messages
 
 	afterReplay bool // an AMQ8003 that follows the log replay messages of the same start
 }
 
-// track keeps the sightings of one series that may be the newest: by place, by
-// UTC time, and by the local date in each order.
-type track struct {
-	byPlace, byTime sighting // no file: none yet
-	byDate          [orders]datedSighting
+// newestTracker keeps the records of one series that could be the newest: by position, by
+// UTC time, and by local date in each date order.
+type newestTracker struct {
+	byPosition, byTime candidate // unset while series is nil
+	byDate             [numDateOrders]datedCandidate
 }
 
-type datedSighting struct {
-	sighting
-	read time.Time
+type datedCandidate struct {
+	candidate
+	date time.Time
 }
 
-// add takes one more.
-func (t *track) add(s *sighting) {
-	t.addPlace(s)
+func (t *newestTracker) add(s *candidate) {
+	t.addByPosition(s)
 	switch {
 	case s.Clock == UTC:
-		t.addTime(s)
+		t.addByTime(s)
 	case s.Date != "":
-		t.addDate(s)
+		t.addByDate(s)
 	}
 }
 
-// last takes one more where only the newest is wanted, and no doubt about it.
-func (t *track) last(s *sighting) {
+// addSimple is a cheaper add for callers that do not need alternatives.
+func (t *newestTracker) addSimple(s *candidate) {
 	if s.Clock == UTC {
-		t.addTime(s)
+		t.addByTime(s)
 	} else {
-		t.addPlace(s)
+		t.addByPosition(s)
 	}
 }
 
-func (t *track) addPlace(s *sighting) {
-	if t.byPlace.in == nil || !t.byPlace.at.after(s.at) {
-		t.byPlace = *s
+func (t *newestTracker) addByPosition(s *candidate) {
+	if t.byPosition.series == nil || !t.byPosition.pos.after(s.pos) {
+		t.byPosition = *s
 	}
 }
 
-func (t *track) addTime(s *sighting) {
+func (t *newestTracker) addByTime(s *candidate) {
 	old := &t.byTime
-	if old.in == nil || s.Time.After(old.Time) || s.Time.Equal(old.Time) && s.at.after(old.at) {
+	if old.series == nil || s.Time.After(old.Time) || s.Time.Equal(old.Time) && s.pos.after(old.pos) {
 		*old = *s
 	}
 }
 
-func (t *track) addDate(s *sighting) {
-	for o, read := range readDate(s.Date) {
+func (t *newestTracker) addByDate(s *candidate) {
+	for o, date := range parseDate(s.Date) {
 		old := &t.byDate[o]
-		if !read.IsZero() && (read.After(old.read) || read.Equal(old.read) && s.at.after(old.at)) {
-			*old = datedSighting{*s, read}
+		if !date.IsZero() && (date.After(old.date) || date.Equal(old.date) && s.pos.after(old.pos)) {
+			*old = datedCandidate{*s, date}
 		}
 	}
 }
 
-// candidates gives the sightings, each once.
-func (t *track) candidates() []sighting {
-	var list []sighting
-	add := func(s sighting) {
-		same := func(o sighting) bool { return o.at == s.at }
-		if s.in != nil && !slices.ContainsFunc(list, same) {
+// candidates returns the tracked records without duplicates.
+func (t *newestTracker) candidates() []candidate {
+	var list []candidate
+	add := func(s candidate) {
+		same := func(o candidate) bool { return o.pos == s.pos }
+		if s.series != nil && !slices.ContainsFunc(list, same) {
 			list = append(list, s)
 		}
 	}
-	add(t.byPlace)
+	add(t.byPosition)
 	add(t.byTime)
 	for _, dated := range &t.byDate {
-		add(dated.sighting)
+		add(dated.candidate)
 	}
 	return list
 }
 
-// candidates gives those of all series, with their local dates resolved.
-func (c *collector) candidates(of func(*series) *track) []sighting {
-	var list []sighting
-	for _, in := range c.series {
-		list = append(list, of(in).candidates()...)
+// candidates returns the candidates of all series.
+func (c *collector) candidates(trackerOf func(*series) *newestTracker) []candidate {
+	var list []candidate
+	for _, ser := range c.series {
+		list = append(list, trackerOf(ser).candidates()...)
 	}
 	return list
 }
 
-// resolved settles a local date by the evidence of its series.
-func resolved(s sighting) sighting {
+// resolveDate resolves an ambiguous local date using the other dates in its series.
+func resolveDate(s candidate) candidate {
 	if s.Clock == Ambiguous {
-		s.Time, s.Clock = s.in.resolve(s.Date)
+		s.Time, s.Clock = s.series.resolve(s.Date)
 	}
 	return s
 }
 
-// byClock compares two sightings by their times. False: they can't be compared.
-func byClock(a, b sighting) (order int, known bool) {
+// compareTimes compares the times of a and b, if they are comparable.
+func compareTimes(a, b candidate) (order int, known bool) {
 	if a.Clock == UTC && b.Clock == UTC {
 		return a.Time.Compare(b.Time), true
 	}
-	at, known := wall(a)
-	bt, also := wall(b)
-	return at.Compare(bt), known && also
+	at, known := localTime(a)
+	bt, bKnown := localTime(b)
+	return at.Compare(bt), known && bKnown
 }
 
-// wall gives the local time of a sighting.
-func wall(s sighting) (time.Time, bool) {
+func localTime(s candidate) (time.Time, bool) {
 	if s.Clock == Local {
 		return s.Time, true
 	}
 	if s.Date == "" {
 		return time.Time{}, false
 	}
-	at, clock := s.in.resolve(s.Date)
+	at, clock := s.series.resolve(s.Date)
 	return at, clock == Local
 }
 
-// newer tells whether a is newer than b: by time, then by place.
-func newer(a, b sighting) bool {
-	if order, known := byClock(a, b); known && order != 0 {
+// isNewer reports whether a is newer than b, by time and then by position.
+func isNewer(a, b candidate) bool {
+	if order, known := compareTimes(a, b); known && order != 0 {
 		return order > 0
 	}
-	return a.in == b.in && a.at.after(b.at)
+	return a.series == b.series && a.pos.after(b.pos)
 }
 
-// surelyOlder tells whether a is older than b in every reading: in one series
-// by place, and not newer by time; in two by time.
-func surelyOlder(a, b sighting) bool {
-	order, known := byClock(a, b)
-	if a.in != b.in {
+// isCertainlyOlder reports whether a is unambiguously older than b. Within a series it
+// must be earlier by position and not later by time; across series it must be earlier by
+// time.
+func isCertainlyOlder(a, b candidate) bool {
+	order, known := compareTimes(a, b)
+	if a.series != b.series {
 		return known && order < 0
 	}
-	return b.at.after(a.at) && (!known || order <= 0)
+	return b.pos.after(a.pos) && (!known || order <= 0)
 }
 
-// surelyAfter tells whether a was written after b in every reading: in one
-// series by place, and not earlier by time; in two later by time. Times of two
-// kinds can't be compared, and one that can't be read puts nothing in order.
-func surelyAfter(a, b sighting) bool {
+// isCertainlyAfter reports whether a was unambiguously written after b. Within a series
+// it must be later by position and not earlier by time; across series it must be later by
+// time. It returns false if the clocks differ or a time is unknown.
+func isCertainlyAfter(a, b candidate) bool {
 	order := a.Time.Compare(b.Time)
 	switch {
 	case a.Clock != b.Clock || a.Clock != UTC && a.Clock != Local:
 		return false
-	case a.in != b.in:
+	case a.series != b.series:
 		return order > 0
 	}
-	return order >= 0 && a.at.after(b.at)
+	return order >= 0 && a.pos.after(b.pos)
 }
 
-// lives are the meanings that tell one life of a queue manager from another.
-var lives = []Meaning{Created, Starting, Started, Ended}
+// lifecycleEvents separate one run of a queue manager from the next.
+var lifecycleEvents = []Meaning{Created, Starting, Started, Ended}
 
-// outlived finds the sign of another life that a mark is not surely after.
-// MQ writes its first recovery points between log replay and AMQ8003
-// (docs/evidence.md), so the replay messages date a start where they are logged.
-func (c *collector) outlived(mark sighting) *Sighting {
-	for _, of := range lives {
-		for _, s := range c.candidates(func(in *series) *track { return &in.newest[of] }) {
-			if s = resolved(s); !s.afterReplay && !surelyAfter(mark, s) {
+// laterLifecycleEvent returns a lifecycle event that mark does not certainly follow, or
+// nil. MQ writes its first recovery points between log replay and AMQ8003
+// (docs/evidence.md), so the replay messages, if logged, mark the start instead.
+func (c *collector) laterLifecycleEvent(mark candidate) *Sighting {
+	for _, meaning := range lifecycleEvents {
+		for _, s := range c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] }) {
+			if s = resolveDate(s); !s.afterReplay && !isCertainlyAfter(mark, s) {
 				return &s.Sighting
 			}
 		}
@@ -174,46 +173,45 @@ func (c *collector) outlived(mark sighting) *Sighting {
 	return nil
 }
 
-// best gives the newest of several.
-func best(list []sighting) sighting {
-	var found sighting
+func newestOf(list []candidate) candidate {
+	var found candidate
 	for i, s := range list {
-		if s = resolved(s); i == 0 || newer(s, found) {
+		if s = resolveDate(s); i == 0 || isNewer(s, found) {
 			found = s
 		}
 	}
 	return found
 }
 
-// newest gives the newest sighting of a meaning, nil when there is none.
-func (c *collector) newest(of Meaning) *Sighting {
-	list := c.candidates(func(in *series) *track { return &in.newest[of] })
+// newest returns the newest record with the given meaning, or nil.
+func (c *collector) newest(meaning Meaning) *Sighting {
+	list := c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] })
 	if len(list) == 0 {
 		return nil
 	}
-	newest := best(list).Sighting
+	newest := newestOf(list).Sighting
 	return &newest
 }
 
-// newestMark gives the newest mark of a kind, nil when there is none.
-func (c *collector) newestMark(of Meaning) *Mark {
-	list := c.candidates(func(in *series) *track { return &in.newest[of] })
+// newestMark returns the newest recovery point with the given meaning, or nil.
+func (c *collector) newestMark(meaning Meaning) *Mark {
+	list := c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] })
 	if len(list) == 0 {
 		return nil
 	}
-	newest := best(list)
+	newest := newestOf(list)
 	mark := &Mark{Extent: newest.extent, Seen: newest.Sighting}
 	for _, s := range list {
-		known := func(r Rival) bool { return r.Extent == s.extent }
-		s = resolved(s)
-		if s.extent != newest.extent && !surelyOlder(s, newest) && !slices.ContainsFunc(mark.Rivals, known) {
-			mark.Rivals = append(mark.Rivals, Rival{s.extent, s.Sighting})
+		sameExtent := func(r Alternative) bool { return r.Extent == s.extent }
+		s = resolveDate(s)
+		if s.extent != newest.extent && !isCertainlyOlder(s, newest) && !slices.ContainsFunc(mark.Rivals, sameExtent) {
+			mark.Rivals = append(mark.Rivals, Alternative{s.extent, s.Sighting})
 		}
 	}
-	mark.Damaged = newest.in.damagedBehind(newest.at)
-	mark.Outlived = c.outlived(newest)
-	for _, s := range c.candidates(func(in *series) *track { return &in.rejected[of] }) {
-		mark.Unread = mark.Unread || !surelyOlder(resolved(s), newest)
+	mark.Damaged = newest.series.isDamagedAfter(newest.pos)
+	mark.Outlived = c.laterLifecycleEvent(newest)
+	for _, s := range c.candidates(func(ser *series) *newestTracker { return &ser.rejected[meaning] }) {
+		mark.Unread = mark.Unread || !isCertainlyOlder(resolveDate(s), newest)
 	}
 	return mark
 }

@@ -1,21 +1,22 @@
 package errlog
 
 import (
+	"fmt"
 	"strings"
 	"time"
 )
 
-// Layout is how a record was written.
+// Layout is the format of a record.
 type Layout uint8
 
-// The layouts.
+// Record layouts.
 const (
 	Text    Layout = iota + 1 // AMQERR01.LOG
 	JSON                      // AMQERR01.json, or a container's console in JSON
 	Console                   // a container's console, "basic"
 )
 
-// String names the layout.
+// String returns the name of the layout.
 func (l Layout) String() string {
 	switch l {
 	case Text:
@@ -28,11 +29,11 @@ func (l Layout) String() string {
 	return "unknown"
 }
 
-// Severity is the letter behind a message id: I, W, E, S or T. Zero: not said,
-// as up to 8.0 and wherever AMQ_DIAGNOSTIC_MSG_SEVERITY is 0.
+// Severity is the letter after a message ID: I, W, E, S or T. It is zero if absent, as it
+// is up to MQ 8.0 and when AMQ_DIAGNOSTIC_MSG_SEVERITY is 0.
 type Severity byte
 
-// String gives the letter, or nothing.
+// String returns the letter, or "" if absent.
 func (s Severity) String() string {
 	if s == 0 {
 		return ""
@@ -40,53 +41,52 @@ func (s Severity) String() string {
 	return string(rune(s))
 }
 
-// Clock says what the time of a record is worth.
+// Clock describes how to interpret the time of a record.
 type Clock uint8
 
-// The clocks.
+// Kinds of clock.
 const (
-	NoClock   Clock = iota // no time that can be read
-	Ambiguous              // a local date whose day and month, or noon and midnight, can't be told apart
-	Local                  // the wall clock of the writer; its zone is not known
+	NoClock   Clock = iota // no readable time
+	Ambiguous              // a local date whose order of day and month is unknown
+	Local                  // the writer's local time, in an unknown zone
 	UTC
 )
 
-// Record is one message of an error log, whole as it was written.
+// Record is one complete message of an error log.
 type Record struct {
-	ID       string // AMQ7467: without the severity letter
+	ID       string // without the severity letter, such as AMQ7467
 	Severity Severity
 
-	// Time is zero unless the clock is UTC or Local. A local time stands in
-	// time.UTC, and is no moment: it can be compared with other local ones alone.
+	// Time is zero unless Clock is UTC or Local. A local time is stored with location
+	// time.UTC but can only be compared with other local times.
 	Time  time.Time
 	Clock Clock
-	Date  string // the first line's date as it was written; text only, and only where it is whole
+	Date  string // the date as written; set only for text records whose date is intact
 
-	QueueManager string // QMgr(...), ibm_serverName; empty: not said
+	QueueManager string // QMgr(...) or ibm_serverName; may be empty
 	Host         string
-	Process      string // the process id
+	Process      string // process ID
 	Program      string
 	Version      string // 9.1.0.0
-	Module       string // the source that wrote it
+	Module       string // source file that wrote the message
 
-	Arith   [2]string // ArithInsert1 and 2: digits, 14.49 in AMQ5782
+	Arith   [2]string // ArithInsert1 and 2; may be fractional, such as 14.49 in AMQ5782
 	Comment [3]string // CommentInsert1 to 3
 
-	// Text is the message from its id on, its lines joined by blanks, without
-	// explanation and action. Bytes are as they were, of whatever encoding.
+	// Text is the message including its ID, with lines joined by blanks and without
+	// explanation and action. It keeps its original encoding.
 	Text string
 
-	Line   int   // of the first line, from 1
-	Offset int64 // of the first byte
+	Line   int   // first line, from 1
+	Offset int64 // first byte
 	Layout Layout
 }
 
-// Is tells whether the record is the message with an id, whatever severity
-// letter stands behind it.
+// Is reports whether the record has the given ID, which has no severity letter.
 func (r Record) Is(id string) bool { return r.ID == id }
 
-// setID reads AMQ7467I at the start of a text and tells how long it is; 0 when
-// none stands there. Message ids have four digits, five in some components.
+// setID sets ID and Severity from the start of text and returns their length, or 0 if
+// there is no ID. IDs have four digits, or five in some components.
 func (r *Record) setID(text string) int {
 	n := idLength(text)
 	if n == 0 {
@@ -99,14 +99,14 @@ func (r *Record) setID(text string) int {
 	return n
 }
 
-// idLength gives the length of the message id that a text begins with, with
-// its severity letter; 0 when it begins with none.
+// idLength returns the length of the message ID and severity letter at the start of text,
+// or 0.
 func idLength[T string | []byte](text T) int {
 	if len(text) < 7 || string(text[:3]) != "AMQ" {
 		return 0
 	}
 	n := 3
-	for n < len(text) && n < 9 && digit(text[n]) {
+	for n < len(text) && n < 9 && isDigit(text[n]) {
 		n++
 	}
 	if n != 7 && n != 8 {
@@ -118,12 +118,12 @@ func idLength[T string | []byte](text T) int {
 	return n
 }
 
-func digit(c byte) bool { return c >= '0' && c <= '9' }
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-func letter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
+func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
-// insert stores the value of ArithInsert1(...) or CommentInsert1(...).
-func (r *Record) insert(key, value string) bool {
+// setInsert stores an insert such as ArithInsert1 and reports whether key names one.
+func (r *Record) setInsert(key, value string) bool {
 	n := len(key) - 1
 	if n < 0 {
 		return false
@@ -144,9 +144,9 @@ func (r *Record) insert(key, value string) bool {
 	return false
 }
 
-// setTime reads a UTC stamp.
+// setTime sets the time from an RFC 3339 timestamp, if it is valid.
 func (r *Record) setTime(stamp string) {
-	at, ok := thousandths(stamp)
+	at, ok := parseMQTimestamp(stamp)
 	if !ok {
 		var err error
 		if at, err = time.Parse(time.RFC3339Nano, stamp); err != nil {
@@ -156,16 +156,16 @@ func (r *Record) setTime(stamp string) {
 	r.Time, r.Clock = at.UTC(), UTC
 }
 
-// thousandths reads a stamp as MQ writes it, 2026-05-01T12:34:56.789Z. Every
-// record has one, and time.Parse, which reads any other, takes four times as
+// parseMQTimestamp is a fast path for the format that MQ writes,
+// 2026-05-01T12:34:56.789Z. Every record has one, and time.Parse takes four times as
 // long.
-func thousandths(stamp string) (time.Time, bool) {
+func parseMQTimestamp(stamp string) (time.Time, bool) {
 	const form = "0000-00-00T00:00:00.000Z"
 	if len(stamp) != len(form) {
 		return time.Time{}, false
 	}
 	for i := range len(form) {
-		if form[i] == '0' && !digit(stamp[i]) || form[i] != '0' && stamp[i] != form[i] {
+		if form[i] == '0' && !isDigit(stamp[i]) || form[i] != '0' && stamp[i] != form[i] {
 			return time.Time{}, false
 		}
 	}
@@ -177,6 +177,46 @@ func thousandths(stamp string) (time.Time, bool) {
 	}
 	day, hour, minute, second := number(8, 10), number(11, 13), number(14, 16), number(17, 19)
 	at := time.Date(number(0, 4), time.Month(number(5, 7)), day, hour, minute, second, number(20, 23)*int(time.Millisecond), time.UTC)
-	// time.Date takes the 30th of February for a day in March.
+	// time.Date normalizes invalid dates such as February 30, so check the result.
 	return at, at.Day() == day && at.Hour() == hour && at.Minute() == minute && at.Second() == second && int(at.Month()) == number(5, 7)
+}
+
+// DamageKind classifies damage in a log.
+type DamageKind uint8
+
+// Kinds of damage.
+const (
+	Torn         DamageKind = iota + 1 // a record that stops before its end
+	Unfinished                         // a record cut off by the end of the log; it may still be being written
+	Stray                              // text outside any record
+	Hole                               // zero bytes: a block that was lost or never written
+	TooLong                            // a record or line that exceeds the size limit
+	Inconsistent                       // a record with conflicting values
+)
+
+var kindNames = [...]string{"", "a torn record", "an unfinished record", "text that belongs to no record",
+	"zero bytes", "a record that is too long", "a record that contradicts itself"}
+
+// String returns a description for messages.
+func (k DamageKind) String() string {
+	if int(k) >= len(kindNames) {
+		return ""
+	}
+	return kindNames[k]
+}
+
+// Damage is an unreadable part of a log. Nothing in it is used.
+type Damage struct {
+	Kind   DamageKind
+	ID     string // message ID without severity, if it could be read
+	Line   int    // first line, from 1
+	Offset int64  // first byte
+}
+
+func (d *Damage) Error() string {
+	text := fmt.Sprintf("line %d, byte %d: %s", d.Line, d.Offset, d.Kind)
+	if d.ID != "" {
+		text += " (" + d.ID + ")"
+	}
+	return text
 }

@@ -7,174 +7,172 @@ import (
 	"iter"
 )
 
-// Scan gives the records of one log in the order in which they stand there,
-// and the damage between them. An error that is a [*Damage] is of one place,
-// and reading goes on behind it; any other is of the source and comes last. The
-// log is read once, in bounded memory; an empty one has no records.
+// Scan iterates over the records of one log in file order. A [*Damage] error describes
+// one unreadable part, and iteration continues after it. Any other error is a read error
+// and ends the iteration. The log is read once, in bounded memory.
 func Scan(log io.Reader) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		src, skipped := plain(log)
-		s := &scanner{lines: newLines(src), yield: yield}
+		src, skipped := decodeBOM(log)
+		s := &scanner{lineReader: newLineReader(src), yield: yield}
 		s.offset = skipped
 		s.run()
 	}
 }
 
-// scanner goes through one log.
+// scanner holds the state of Scan.
 type scanner struct {
-	*lines
+	*lineReader
 	yield func(Record, error) bool
-	done  bool // nobody wants more
+	done  bool // the consumer stopped iterating
 
-	open   *open  // the text record that is being read; nil: none
-	spare  open   // what open points to
-	stray  bool   // what is being passed over was reported
-	layout Layout // of the last record
-	starts []messageStart
+	pending    *pendingRecord // the text record being read, or nil
+	pendingBuf pendingRecord  // reused storage for pending
+	inDamage   bool           // the text being skipped has already been reported
+	layout     Layout         // layout of the previous record
+	starts     []messageStart
 }
 
 func (s *scanner) run() {
 	for !s.done {
 		next, err := s.next()
 		if err != nil {
-			s.finish(failed(err))
+			s.finish(ignoreEOF(err))
 			return
 		}
-		s.line(next)
+		s.scanLine(next)
 	}
 }
 
-// finish ends the log.
+// finish handles the end of the input.
 func (s *scanner) finish(err error) {
-	if s.open != nil {
-		s.drop(Unfinished)
+	if s.pending != nil {
+		s.dropPending(Unfinished)
 	}
 	if err != nil && !s.done {
 		s.yield(Record{}, fmt.Errorf("reading an error log at byte %d: %w", s.offset, err))
 	}
 }
 
-func (s *scanner) line(l line) {
+func (s *scanner) scanLine(l line) {
 	switch {
 	case l.hole:
-		s.hole(l)
+		s.reportHole(l)
 		return
 	case l.long:
-		s.drop(Torn)
-		s.damage(TooLong, l, 0)
+		s.dropPending(Torn)
+		s.reportAt(TooLong, l, 0)
 		return
 	}
-	// A record may start in the middle of a line, behind a torn one (case 27),
-	// and that one may be torn in the same line.
+	// A record can start in the middle of a line after a torn one, and can itself be torn
+	// on that line.
 	from := 0
 	for !s.done {
 		at, end, found := findHeader(l.text[from:])
 		if !found {
 			break
 		}
-		s.before(l, from, from+at)
-		s.begin(l, from+at)
+		s.skipBeforeHeader(l, from, from+at)
+		s.beginRecord(l, from+at)
 		from += end
 	}
 	switch {
 	case s.done:
 	case from > 0:
-		s.open.first(l.text[from:])
-	case s.open != nil && !startsRecord(l.text):
+		s.pending.appendHeader(l.text[from:])
+	case s.pending != nil && !startsRecord(l.text):
 		s.feed(l)
 	default:
-		s.drop(Torn)
-		s.single(l)
+		s.dropPending(Torn)
+		s.scanStandalone(l)
 	}
 }
 
-// before deals with what stands in front of a header in the same line: the
-// rest of a torn record, or text of none.
-func (s *scanner) before(l line, from, at int) {
-	if s.open != nil {
-		s.drop(Torn)
-	} else if !blank(l.text[from:at]) && !trailer(l.text[from:at]) {
-		s.strayed(l, from)
+// skipBeforeHeader reports the text before a header on the same line: the end of a torn
+// record, or stray text.
+func (s *scanner) skipBeforeHeader(l line, from, at int) {
+	if s.pending != nil {
+		s.dropPending(Torn)
+	} else if !isBlank(l.text[from:at]) && !isTrailer(l.text[from:at]) {
+		s.reportStray(l, from)
 	}
-	s.stray = false
+	s.inDamage = false
 }
 
-// feed gives the open record its next line.
+// feed passes the next line to the pending record.
 func (s *scanner) feed(l line) {
-	switch s.open.feed(l) {
-	case whole:
-		s.record(s.open.record())
-		s.open = nil
-	case overlong:
-		s.drop(TooLong)
-		s.stray = true
-	case broken:
-		s.drop(Torn)
-	case ended:
-		s.passBody()
-	case more:
+	switch s.pending.feed(l) {
+	case recordComplete:
+		s.emit(s.pending.record())
+		s.pending = nil
+	case recordTooLong:
+		s.dropPending(TooLong)
+		s.inDamage = true
+	case recordTorn:
+		s.dropPending(Torn)
+	case messageEnded:
+		s.skipBody()
+	case needMore:
 	}
 }
 
-// single reads a line that belongs to no text record.
-func (s *scanner) single(l line) {
+// scanStandalone handles a line outside any text record.
+func (s *scanner) scanStandalone(l line) {
 	switch {
-	case blank(l.text), trailer(l.text):
+	case isBlank(l.text), isTrailer(l.text):
 	case l.text[0] == '{':
-		s.objects(l, 0)
-	case stamped(l.text):
-		if !s.console(l) && hasObject(l.text) {
-			s.objects(l, nextObject(l.text, 0))
+		s.scanObjects(l, 0)
+	case startsWithTimestamp(l.text):
+		if !s.scanConsole(l) && hasObject(l.text) {
+			s.scanObjects(l, nextObject(l.text, 0))
 		}
 	case hasObject(l.text):
 		at := nextObject(l.text, 0)
-		s.strayed(l, 0)
-		s.objects(l, at)
-	case len(messageStarts(nil, l.text)) > 0: // behind a line that is torn in its stamp
-		s.strayed(l, 0)
-		s.console(l)
+		s.reportStray(l, 0)
+		s.scanObjects(l, at)
+	case len(appendMessageStarts(nil, l.text)) > 0: // follows a line that is torn inside its timestamp
+		s.reportStray(l, 0)
+		s.scanConsole(l)
 	case s.layout != Console:
-		s.strayed(l, 0)
+		s.reportStray(l, 0)
 	}
 }
 
-// startsRecord tells whether a line that stands within a text record is one of
-// another layout all the same. Prose may quote such a record, so it has to be
-// at the start.
+// startsRecord reports whether a line inside a text record starts a JSON or console
+// record. Only the start of the line counts, because a message may quote such a record.
 func startsRecord(text []byte) bool {
 	return len(text) > 2 && (text[0] == '{' && nextObject(text, 0) == 0 ||
-		digit(text[0]) && stamped(text) && bytes.Contains(text, []byte("Z AMQ")))
+		isDigit(text[0]) && startsWithTimestamp(text) && bytes.Contains(text, []byte("Z AMQ")))
 }
 
-// hole deals with a run of zeros.
-func (s *scanner) hole(l line) {
-	if s.open != nil {
-		s.drop(Torn)
+// reportHole reports a run of zero bytes.
+func (s *scanner) reportHole(l line) {
+	if s.pending != nil {
+		s.dropPending(Torn)
 	}
-	if !s.stray {
-		s.damage(Hole, l, 0)
+	if !s.inDamage {
+		s.reportAt(Hole, l, 0)
 	}
-	s.stray = true
+	s.inDamage = true
 }
 
-// strayed reports text that belongs to no record, once for all its lines.
-func (s *scanner) strayed(l line, at int) {
-	if !s.stray {
-		s.damage(Stray, l, at)
+// reportStray reports text outside any record, once for consecutive lines.
+func (s *scanner) reportStray(l line, at int) {
+	if !s.inDamage {
+		s.reportAt(Stray, l, at)
 	}
-	s.stray = true
+	s.inDamage = true
 }
 
-// drop gives the open record up, if there is one.
-func (s *scanner) drop(kind Kind) {
-	if s.open == nil {
+// dropPending discards the pending record, if any, and reports it as damaged.
+func (s *scanner) dropPending(kind DamageKind) {
+	if s.pending == nil {
 		return
 	}
-	s.report(&Damage{kind, s.open.id(), s.open.line, s.open.offset})
-	s.open, s.stray = nil, false
+	s.report(&Damage{kind, s.pending.id(), s.pending.line, s.pending.offset})
+	s.pending, s.inDamage = nil, false
 }
 
-func (s *scanner) damage(kind Kind, l line, at int) {
+func (s *scanner) reportAt(kind DamageKind, l line, at int) {
 	s.report(&Damage{Kind: kind, Line: l.number, Offset: l.offset + int64(at)})
 }
 
@@ -182,14 +180,14 @@ func (s *scanner) report(d *Damage) {
 	s.done = s.done || !s.yield(Record{}, d)
 }
 
-func (s *scanner) record(r Record) {
-	s.layout, s.stray = r.Layout, false
+func (s *scanner) emit(r Record) {
+	s.layout, s.inDamage = r.Layout, false
 	s.done = s.done || !s.yield(r, nil)
 }
 
-func blank(text []byte) bool { return len(trimRight(text)) == 0 }
+func isBlank(text []byte) bool { return len(trimRight(text)) == 0 }
 
-// trimRight cuts the blanks off that a text ends with.
+// trimRight removes trailing ASCII white space.
 func trimRight(text []byte) []byte {
 	for n := len(text); n > 0; n-- {
 		if c := text[n-1]; c != ' ' && (c < '\t' || c > '\r') {

@@ -12,12 +12,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Each layout gives the same message.
+// Every layout yields the same record.
 func TestScanLayouts(t *testing.T) {
-	m := message("AMQ9202", "QM1", "2021-03-17 06:40:30", "Remote host 'gua (10.1.1.36) (1480)' not available, retry later.",
+	m := newMessage("AMQ9202", "QM1", "2021-03-17 06:40:30", "Remote host 'gua (10.1.1.36) (1480)' not available, retry later.",
 		"gua (10.1.1.36) (1480)", "TCP/IP", "TO.GUA, [x]")
 	m.severity, m.arith = "E", [2]string{"79", "80"}
-	windows, old, oldest, crlf := modern, modern, modern, modern
+	windows, old, oldest, crlf := modernStyle, modernStyle, modernStyle, modernStyle
 	windows.indent, windows.date = 22, "02.01.2006 15:04:05"
 	old.level, old.date = 75, "01/02/2006 03:04:05 PM"
 	oldest.level, oldest.date = 70, "1/2/2006 15:04:05"
@@ -26,43 +26,42 @@ func TestScanLayouts(t *testing.T) {
 		log  string
 		want Record
 	}{
-		"9.1":                      {m.asText(modern), m.record(Text, modern)},
-		"9.1, Windows":             {m.asText(windows), m.record(Text, windows)},
-		"9.1, CRLF":                {m.asText(crlf), m.record(Text, crlf)},
-		"7.5":                      {m.asText(old), m.record(Text, old)},
-		"7.0":                      {m.asText(oldest), m.record(Text, oldest)},
-		"JSON":                     {m.asJSON(false), m.record(JSON, modern)},
-		"JSON, documented":         {m.asJSON(true), m.record(JSON, modern)},
-		"console":                  {m.asConsole(false), m.record(Console, modern)},
-		"console, collected":       {m.asConsole(true), m.record(Console, modern)},
-		"JSON, collected":          {"2021-03-17T06:40:31Z stdout F " + m.asJSON(false), m.record(JSON, modern)},
-		"dashes above":             {strings.Repeat("-", 79) + "\n" + m.asText(oldest), m.record(Text, oldest)},
-		"byte order mark":          {"\ufeff" + m.asText(modern), m.record(Text, modern)},
-		"trailer without its end":  {strings.TrimSuffix(m.asText(modern), "\n"), m.record(Text, modern)},
-		"object without its end":   {strings.TrimSuffix(m.asJSON(false), "\n"), m.record(JSON, modern)},
-		"inserts without line end": {strings.TrimSuffix(m.asConsole(true), "\n"), m.record(Console, modern)},
+		"9.1":                      {m.asText(modernStyle), m.wantRecord(Text, modernStyle)},
+		"9.1, Windows":             {m.asText(windows), m.wantRecord(Text, windows)},
+		"9.1, CRLF":                {m.asText(crlf), m.wantRecord(Text, crlf)},
+		"7.5":                      {m.asText(old), m.wantRecord(Text, old)},
+		"7.0":                      {m.asText(oldest), m.wantRecord(Text, oldest)},
+		"JSON":                     {m.asJSON(false), m.wantRecord(JSON, modernStyle)},
+		"JSON, documented":         {m.asJSON(true), m.wantRecord(JSON, modernStyle)},
+		"console":                  {m.asConsole(false), m.wantRecord(Console, modernStyle)},
+		"console, collected":       {m.asConsole(true), m.wantRecord(Console, modernStyle)},
+		"JSON, collected":          {"2021-03-17T06:40:31Z stdout F " + m.asJSON(false), m.wantRecord(JSON, modernStyle)},
+		"dashes above":             {strings.Repeat("-", 79) + "\n" + m.asText(oldest), m.wantRecord(Text, oldest)},
+		"byte order mark":          {"\ufeff" + m.asText(modernStyle), m.wantRecord(Text, modernStyle)},
+		"trailer without its end":  {strings.TrimSuffix(m.asText(modernStyle), "\n"), m.wantRecord(Text, modernStyle)},
+		"object without its end":   {strings.TrimSuffix(m.asJSON(false), "\n"), m.wantRecord(JSON, modernStyle)},
+		"inserts without line end": {strings.TrimSuffix(m.asConsole(true), "\n"), m.wantRecord(Console, modernStyle)},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := scan(t, test.log)
+			got := scanAll(t, test.log)
 			if len(got.records) != 1 || len(got.damage) > 0 {
 				t.Fatalf("%d records, damage %v", len(got.records), got.damage)
 			}
-			if diff := cmp.Diff(test.want, placeless(got.records[0])); diff != "" {
+			if diff := cmp.Diff(test.want, withoutPosition(got.records[0])); diff != "" {
 				t.Error(diff)
 			}
 		})
 	}
 }
 
-// A file may hold all layouts, and the place of each record is told. It does
-// not depend on how the bytes come.
+// A file may mix layouts. Positions do not depend on the size of the reads.
 func TestScanMixed(t *testing.T) {
 	parts := []string{
-		restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modern),
-		media("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false),
-		restart("QM1", "2026-05-01 10:00:02", "S0000129.LOG").asConsole(true),
-		media("QM1", "2026-05-01 10:00:03", "S0000105.LOG").asText(modern),
+		restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle),
+		mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false),
+		restartMessage("QM1", "2026-05-01 10:00:02", "S0000129.LOG").asConsole(true),
+		mediaMessage("QM1", "2026-05-01 10:00:03", "S0000105.LOG").asText(modernStyle),
 	}
 	log := strings.Join(parts, "")
 	var got []string
@@ -87,24 +86,24 @@ func TestScanMixed(t *testing.T) {
 	}
 }
 
-// Case 27, as it was counted: in the text log 61 headers, 59 message lines and
-// 2 torn records; in the JSON log 58 lines, of which 2 begin with a torn one.
+// Modelled on real logs: a text log with 61 headers, 59 messages and 2 torn records, and
+// a JSON log with 58 lines, 2 of which start with a torn object.
 func TestScanTorn(t *testing.T) {
 	var text, object strings.Builder
 	at := time.Date(2023, 3, 20, 18, 53, 38, 0, time.UTC)
 	for i := range 61 {
-		m := message("AMQ6206", "", at.Add(time.Duration(i)*time.Hour).Format(time.DateTime), "Command strmqm was issued.", "strmqm", "strmqm -x QM1")
-		whole := m.asText(modern)
-		if i == 13 || i == 40 { // stops within its header, behind 18 blanks
-			header := strings.Join(m.header(modern), "\n")
+		m := newMessage("AMQ6206", "", at.Add(time.Duration(i)*time.Hour).Format(time.DateTime), "Command strmqm was issued.", "strmqm", "strmqm -x QM1")
+		complete := m.asText(modernStyle)
+		if i == 13 || i == 40 { // torn inside the header, after 18 blanks
+			header := strings.Join(m.header(modernStyle), "\n")
 			text.WriteString(header[:len(header)-1])
 			continue
 		}
-		text.WriteString(whole)
+		text.WriteString(complete)
 	}
 	lines := 0
 	for i := range 60 {
-		m := message("AMQ6206", "", at.Add(time.Duration(i)*time.Hour).Format(time.DateTime), "Command strmqm was issued.", "strmqm", "strmqm -x QM1")
+		m := newMessage("AMQ6206", "", at.Add(time.Duration(i)*time.Hour).Format(time.DateTime), "Command strmqm was issued.", "strmqm", "strmqm -x QM1")
 		if i == 14 || i == 30 {
 			m.id, m.severity = "AMQ6119", "S"
 			object.WriteString(`{"ibm_messageId":"AMQ6119S","ibm_ar`)
@@ -114,9 +113,9 @@ func TestScanTorn(t *testing.T) {
 		lines++
 	}
 	if headers := strings.Count(text.String(), "- Process("); headers != 61 || strings.Count(text.String(), "\nAMQ") != 59 || lines != 58 {
-		t.Fatalf("the logs are not as they were counted: %d headers, %d lines", headers, lines)
+		t.Fatalf("unexpected test input: %d headers, %d lines", headers, lines)
 	}
-	got := scan(t, text.String())
+	got := scanAll(t, text.String())
 	if len(got.records) != 59 || len(got.damage) != 2 {
 		t.Fatalf("text: %d records, damage %v", len(got.records), got.damage)
 	}
@@ -124,7 +123,7 @@ func TestScanTorn(t *testing.T) {
 	if first := got.damage[0]; first.Kind != Torn || second.Line != first.Line+6 || second.Clock != UTC || second.Date == "" {
 		t.Errorf("torn at %v, then %+v", first, second)
 	}
-	got = scan(t, object.String())
+	got = scanAll(t, object.String())
 	if len(got.records) != 58 || len(got.damage) != 2 {
 		t.Fatalf("JSON: %d records, damage %v", len(got.records), got.damage)
 	}
@@ -133,13 +132,12 @@ func TestScanTorn(t *testing.T) {
 	}
 }
 
-// What is wrong in a log, and which of three records around it are read.
 func TestScanDamage(t *testing.T) {
-	a := restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modern)
-	b := media("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asText(modern)
+	a := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
+	b := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asText(modernStyle)
 	message := b[:strings.Index(b, "\n\nEXPLANATION")]
-	object := media("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)
-	line := media("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
+	object := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)
+	line := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
 	line.comment = [3]string{"QM1", "S0000104.LOG"}
 	console := line.asConsole(true)
 	tests := map[string]struct {
@@ -150,12 +148,12 @@ func TestScanDamage(t *testing.T) {
 		"nothing":                        {"", "", ""},
 		"blank":                          {"\n\r\n   \n", "", ""},
 		"zeros alone":                    {strings.Repeat("\x00", 300_000), "", "zero bytes"},
-		"zeros behind":                   {a + strings.Repeat("\x00", 3_000_000), "AMQ7467", "zero bytes"},
+		"trailing zeros":                 {a + strings.Repeat("\x00", 3_000_000), "AMQ7467", "zero bytes"},
 		"a lost block":                   {a[:len(a)/2] + strings.Repeat("\x00", 4096) + a[len(a)/2:] + b, "AMQ7468", "a torn record, zero bytes"},
 		"a lost block within a message":  {a + message[:len(message)-6] + "\x00\x00\x00" + b + a, "AMQ7467 AMQ7468 AMQ7467", "a torn record (AMQ7468), zero bytes"},
 		"zeros between":                  {a + "\x00\x00" + b, "AMQ7467 AMQ7468", "zero bytes"},
 		"zeros in an object":             {object[:50] + "\x00" + object[50:], "", "a torn record (AMQ7468), zero bytes"},
-		"text of none":                   {"hello\nworld\n" + a, "AMQ7467", "text that belongs to no record"},
+		"stray text":                     {"hello\nworld\n" + a, "AMQ7467", "text that belongs to no record"},
 		"the end of a record":            {a[len(a)/2:] + b, "AMQ7468", "text that belongs to no record"},
 		"stops at the end of a line":     {a[:strings.Index(a, "EXPLANATION")] + b, "AMQ7468", "a torn record (AMQ7467)"},
 		"stops in its trailer":           {strings.TrimSuffix(a, "--\n") + b, "AMQ7468", "a torn record (AMQ7467)"},
@@ -170,19 +168,19 @@ func TestScanDamage(t *testing.T) {
 		"no message":                     {"05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\n" + strings.Repeat("-", 79) + "\n" + a, "AMQ7467", "a torn record"},
 		"an object within a text record": {a[:len(a)-90] + "\n" + object, "AMQ7468", "a torn record (AMQ7467)"},
 		"a console line within one":      {a[:len(a)-90] + "\n" + console, "AMQ7468", "a torn record (AMQ7467)"},
-		"object behind object":           {strings.TrimSuffix(object, "\n") + object, "AMQ7468 AMQ7468", ""},
-		"object torn behind a colon":     {`{"ibm_messageId":"AMQ7467I","ibm_arithInsert1":` + object, "AMQ7468", "a torn record (AMQ7467)"},
-		"object torn behind a quote":     {`{"ibm_messageId":"AMQ7467I","message":"` + object, "AMQ7468", "a torn record (AMQ7467)"},
+		"object after object":            {strings.TrimSuffix(object, "\n") + object, "AMQ7468 AMQ7468", ""},
+		"object torn after a colon":      {`{"ibm_messageId":"AMQ7467I","ibm_arithInsert1":` + object, "AMQ7468", "a torn record (AMQ7467)"},
+		"object torn after a quote":      {`{"ibm_messageId":"AMQ7467I","message":"` + object, "AMQ7468", "a torn record (AMQ7467)"},
 		"another id in the message":      {strings.Replace(object, "AMQ7468I: ", "AMQ7467I: ", 1), "", "a record that contradicts itself (AMQ7468)"},
 		"two ids":                        {`{"ibm_messageId":"AMQ7467I",` + object[1:], "", "a record that contradicts itself (AMQ7468)"},
 		"console torn":                   {console[:60] + console, "AMQ7468", "a torn record (AMQ7468)"},
 		"console torn in its inserts":    {console[:len(console)-5] + "\n" + console, "AMQ7468", "a torn record (AMQ7468)"},
-		"a line beyond measure":          {strings.Repeat("x", 3<<20) + "\n" + a, "AMQ7467", "a record that is too long"},
-		"a record beyond measure":        {message + strings.Repeat("\nmore of it", 100_000) + "\n" + a, "AMQ7467", "a record that is too long (AMQ7468)"},
+		"line too long":                  {strings.Repeat("x", 3<<20) + "\n" + a, "AMQ7467", "a record that is too long"},
+		"record too long":                {message + strings.Repeat("\nmore of it", 100_000) + "\n" + a, "AMQ7467", "a record that is too long (AMQ7468)"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := scan(t, test.log)
+			got := scanAll(t, test.log)
 			var ids, damage []string
 			for _, r := range got.records {
 				ids = append(ids, r.ID)
@@ -198,8 +196,7 @@ func TestScanDamage(t *testing.T) {
 	}
 }
 
-// What a container prints beside messages of its queue manager is no damage,
-// and inserts hold commas and brackets (case 30).
+// A container's own output is not damage, and inserts may contain commas and parentheses.
 func TestScanConsole(t *testing.T) {
 	log := `2025-10-27 14:19:41.830 | 2025-10-27T19:19:41.829Z Creating queue manager QM1
 2025-10-27 14:19:42.542 | 2025-10-27T19:19:41.943Z AMQ6287I: IBM MQ V9.4.4.0 (p944). [CommentInsert1(Linux (MQ Linux (ARM 64-bit platform) 64-bit)), CommentInsert2(/opt/mqm (Installation1)), CommentInsert3(9.4.4.0 (p944, x))]
@@ -209,7 +206,7 @@ a line of the web server without a stamp
 2025-10-27 14:19:43.044 | 2025-10-27T19:19:42.652Z AMQ9410I: Repository manager started.
 {"host":"h","level":"INFO","message":"Started web server","type":"mq_containerlog"}
 `
-	got := scan(t, log)
+	got := scanAll(t, log)
 	if len(got.damage) > 0 || len(got.records) != 3 {
 		t.Fatalf("%d records, damage %v", len(got.records), got.damage)
 	}
@@ -218,16 +215,15 @@ a line of the web server without a stamp
 		t.Errorf("%q", got.records[0].Comment)
 	}
 	if at := got.records[1].Time; !at.Equal(time.Date(2025, 10, 27, 19, 19, 42, 2e6, time.UTC)) {
-		t.Errorf("the second stamp counts, not %v", at)
+		t.Errorf("time = %v, want the second timestamp", at)
 	}
 	if got.records[2].Text != "AMQ9410I: Repository manager started." {
 		t.Errorf("%q", got.records[2].Text)
 	}
 }
 
-// Prose of any language and encoding does not matter: Chinese and Japanese in
-// UTF-8, GBK and Shift-JIS, German in code pages 850 and 1252, and lines that
-// are broken without a blank.
+// Parsing does not depend on language or encoding: Chinese and Japanese in UTF-8, GBK and
+// Shift JIS, German in code pages 850 and 1252, and text without blanks.
 func TestScanLanguages(t *testing.T) {
 	prose := map[string][2]string{
 		"Chinese":            {"启动队列管理器“QM1”所需的最旧日志文件为", "。"},
@@ -241,16 +237,16 @@ func TestScanLanguages(t *testing.T) {
 	}
 	for name, text := range prose {
 		t.Run(name, func(t *testing.T) {
-			m := message("AMQ7467", "", "2026-05-01 10:00:00", text[0]+"S0000128.LOG"+text[1])
+			m := newMessage("AMQ7467", "", "2026-05-01 10:00:00", text[0]+"S0000128.LOG"+text[1])
 			m.explanation = "ERKL\x8eRUNG: \xff\xfe { } -----"
-			for _, log := range []string{m.asText(modern), m.asText(look{20, 22, "02.01.2006 15:04:05", 75, "\r\n"}), m.asConsole(true)} {
-				got := scan(t, log)
+			for _, log := range []string{m.asText(modernStyle), m.asText(textStyle{20, 22, "02.01.2006 15:04:05", 75, "\r\n"}), m.asConsole(true)} {
+				got := scanAll(t, log)
 				if len(got.records) != 1 || len(got.damage) > 0 {
 					t.Fatalf("%d records, damage %v", len(got.records), got.damage)
 				}
 				r := got.records[0]
 				extent, err := r.Extent()
-				if err != nil || extent != "S0000128.LOG" || !r.Of("QM1") || r.Of("QM2") {
+				if err != nil || extent != "S0000128.LOG" || !r.BelongsTo("QM1") || r.BelongsTo("QM2") {
 					t.Errorf("%q: %q, %v", r.Text, extent, err)
 				}
 			}
@@ -258,13 +254,13 @@ func TestScanLanguages(t *testing.T) {
 	}
 }
 
-// An error of the source comes last, and what was read before it is given.
+// A read error is yielded last, after the records that precede it.
 func TestScanError(t *testing.T) {
-	whole := restart("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modern)
-	source := errors.New("the disk is gone")
+	complete := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
+	readErr := errors.New("the disk is gone")
 	var records, damages int
 	var last error
-	for _, err := range Scan(io.MultiReader(strings.NewReader(whole+whole[:80]), iotest.ErrReader(source))) {
+	for _, err := range Scan(io.MultiReader(strings.NewReader(complete+complete[:80]), iotest.ErrReader(readErr))) {
 		var d *Damage
 		switch {
 		case errors.As(err, &d):
@@ -275,10 +271,10 @@ func TestScanError(t *testing.T) {
 			last = err
 		}
 	}
-	if records != 1 || damages != 1 || !errors.Is(last, source) {
+	if records != 1 || damages != 1 || !errors.Is(last, readErr) {
 		t.Errorf("%d records, %d damages, %v", records, damages, last)
 	}
-	for range Scan(strings.NewReader(whole + whole)) {
-		break // whoever has seen enough is not asked again
+	for range Scan(strings.NewReader(complete + complete)) {
+		break // Scan must not call yield again
 	}
 }

@@ -7,107 +7,104 @@ import (
 	"time"
 )
 
-// A series is a log over its rotations: AMQERR01.LOG to AMQERR03.LOG, or the
-// three .json beside them. Within it a place is older or newer than another;
-// between two series time alone tells. When 01 is full 02 becomes 03 and 01
-// becomes 02 (reference, Multiplatforms 2.2).
+// series is a log with its rotations: AMQERR01.LOG to AMQERR03.LOG, or the three .json
+// files beside them. When 01 is full, 02 becomes 03 and 01 becomes 02. Records of one
+// series can be ordered by position; records of different series only by time.
 type series struct {
-	name       fileName         // with the number 0
-	numbers    map[int]string   // the files that were given
-	filled     map[int]bool     // those with something in them
-	unfinished map[int]position // where those that end within a record do so
-	damages    map[int]position // the last damage in each, but for such an end
-	newest     [meanings]track
-	rejected   [meanings]track
-	notices    map[noticeKey]*notice
-	twins      map[uint64]bool         // records that matter, to know them again
-	orders     map[string][orders]bool // that a date ruled out, by what stands between its numbers
-	lastDate   string
+	name           fileName       // with number 0
+	files          map[int]string // names by file number
+	nonEmpty       map[int]bool
+	unfinished     map[int]position // start of a file's unfinished last record
+	damages        map[int]position // last damage in each file, other than an unfinished record
+	newest         [numMeanings]newestTracker
+	rejected       [numMeanings]newestTracker
+	notices        map[noticeKey]*noticeTally
+	seen           map[uint64]bool                // hashes of notices, for duplicate detection
+	excludedOrders map[string][numDateOrders]bool // date orders ruled out, by date separator
+	lastDate       string
 }
 
-// lastNumber is that of the oldest file.
-const lastNumber = 3
+const oldestFileNumber = 3
 
-// fileName is the name of a log, taken apart around its number. A file that is
-// not one of three is a series of its own, with the number 0.
+// fileName is a log file name split around its rotation number. A file without one has
+// number 0 and forms its own series.
 type fileName struct {
 	before, after string
 	number        int
 }
 
-var rotated = regexp.MustCompile(`^(?i:(.*)0([1-3])(\.(?:log|json)))$`)
+var rotatedName = regexp.MustCompile(`^(?i:(.*)0([1-3])(\.(?:log|json)))$`)
 
 func splitName(name string) fileName {
-	parts := rotated.FindStringSubmatch(strings.ReplaceAll(name, `\`, "/"))
+	parts := rotatedName.FindStringSubmatch(strings.ReplaceAll(name, `\`, "/"))
 	if parts == nil {
 		return fileName{before: name}
 	}
-	number, _ := strconv.Atoi(parts[2]) // one digit
+	number, _ := strconv.Atoi(parts[2]) // the pattern allows only one digit
 	return fileName{parts[1], parts[3], number}
 }
 
-// with gives the name of another file of the series.
-func (n fileName) with(number int) string {
+// withNumber returns the name of another file in the series.
+func (n fileName) withNumber(number int) string {
 	return n.before + "0" + strconv.Itoa(number) + n.after
 }
 
-// in gives the series of a file, a new one for the first.
-func (c *collector) in(name fileName) *series {
+// seriesFor returns the series of a file, creating it if necessary.
+func (c *collector) seriesFor(name fileName) *series {
 	name.number = 0
-	for _, in := range c.series {
-		if in.name == name {
-			return in
+	for _, ser := range c.series {
+		if ser.name == name {
+			return ser
 		}
 	}
-	in := &series{
-		name: name, numbers: make(map[int]string), filled: make(map[int]bool),
+	ser := &series{
+		name: name, files: make(map[int]string), nonEmpty: make(map[int]bool),
 		unfinished: make(map[int]position), damages: make(map[int]position),
-		notices: make(map[noticeKey]*notice), twins: make(map[uint64]bool), orders: make(map[string][orders]bool),
+		notices: make(map[noticeKey]*noticeTally), seen: make(map[uint64]bool), excludedOrders: make(map[string][numDateOrders]bool),
 	}
-	c.series = append(c.series, in)
-	return in
+	c.series = append(c.series, ser)
+	return ser
 }
 
-// first gives the number of the newest file.
-func (in *series) first() int {
-	for number := range lastNumber + 1 {
-		if _, given := in.numbers[number]; given {
+func (ser *series) newestFileNumber() int {
+	for number := range oldestFileNumber + 1 {
+		if _, ok := ser.files[number]; ok {
 			return number
 		}
 	}
 	return 0
 }
 
-// gaps names the files that must exist since an older one does.
-func (in *series) gaps() []string {
-	if _, alone := in.numbers[0]; alone {
+// gaps returns the names of missing files that must exist because an older one does.
+func (ser *series) gaps() []string {
+	if _, unnumbered := ser.files[0]; unnumbered {
 		return nil
 	}
 	var names []string
-	oldest := lastNumber
-	for in.numbers[oldest] == "" {
+	oldest := oldestFileNumber
+	for ser.files[oldest] == "" {
 		oldest--
 	}
 	for number := 1; number < oldest; number++ {
-		if in.numbers[number] == "" {
-			names = append(names, in.name.with(number))
+		if ser.files[number] == "" {
+			names = append(names, ser.name.withNumber(number))
 		}
 	}
 	return names
 }
 
-// rotatedAway tells whether older records may have been thrown away: the last
-// file is in use, or nothing is known of it.
-func (in *series) rotatedAway() bool {
-	if _, alone := in.numbers[0]; alone {
+// mayHaveDiscarded reports whether rotation may have discarded records: the oldest file
+// is in use, or the file has no rotation number.
+func (ser *series) mayHaveDiscarded() bool {
+	if _, unnumbered := ser.files[0]; unnumbered {
 		return true
 	}
-	return in.filled[lastNumber]
+	return ser.nonEmpty[oldestFileNumber]
 }
 
-// position is a place in a series.
+// position is the position of a record in a series.
 type position struct {
-	file   int // minus the number of the file: a larger one is newer
+	file   int // negated file number, so that larger is newer
 	offset int64
 }
 
@@ -115,68 +112,68 @@ func (p position) after(q position) bool {
 	return p.file > q.file || p.file == q.file && p.offset > q.offset
 }
 
-// damagedBehind tells whether there is damage behind a place. The record that
-// the newest file ends in is none: it may still be being written.
-func (in *series) damagedBehind(at position) bool {
-	for _, damage := range in.damages {
+// isDamagedAfter reports whether there is damage after a position. An unfinished record
+// at the end of the newest file does not count, because it may still be being written.
+func (ser *series) isDamagedAfter(at position) bool {
+	for _, damage := range ser.damages {
 		if damage.after(at) {
 			return true
 		}
 	}
-	for number, end := range in.unfinished {
-		if number != in.first() && end.after(at) {
+	for number, end := range ser.unfinished {
+		if number != ser.newestFileNumber() && end.after(at) {
 			return true
 		}
 	}
 	return false
 }
 
-// maxShapes bounds how many shapes of dates are told apart in a series.
-const maxShapes = 16
+// maxDateSeparators limits the number of date formats tracked per series.
+const maxDateSeparators = 16
 
-// mostOff is the most by which a local time differs from UTC, and a little.
-const mostOff = 15 * time.Hour
+// maxZoneOffset is slightly more than the largest time zone offset.
+const maxZoneOffset = 15 * time.Hour
 
-// learn rules out the orders of day, month and year in which a date of the
-// series is none, or none that fits the UTC time beside it.
-func (in *series) learn(r Record) {
+// learnDateOrder rules out the date orders in which the record's date is invalid or
+// contradicts its UTC time.
+func (ser *series) learnDateOrder(r Record) {
 	day, _, _ := strings.Cut(r.Date, " ")
-	if r.Date == "" || day == in.lastDate {
+	if r.Date == "" || day == ser.lastDate {
 		return
 	}
-	in.lastDate = day
-	readings := readDate(r.Date)
-	if readings == (dateReadings{}) {
+	ser.lastDate = day
+	candidates := parseDate(r.Date)
+	if candidates == (dateCandidates{}) {
 		return
 	}
-	shape := dateShape(r.Date)
-	out, known := in.orders[shape]
-	if !known && len(in.orders) == maxShapes {
+	separator := dateSeparator(r.Date)
+	excluded, known := ser.excludedOrders[separator]
+	if !known && len(ser.excludedOrders) == maxDateSeparators {
 		return
 	}
-	for o, at := range readings {
-		out[o] = out[o] || at.IsZero() || r.Clock == UTC && at.Sub(r.Time).Abs() > mostOff
+	for o, at := range candidates {
+		excluded[o] = excluded[o] || at.IsZero() || r.Clock == UTC && at.Sub(r.Time).Abs() > maxZoneOffset
 	}
-	in.orders[shape] = out
+	ser.excludedOrders[separator] = excluded
 }
 
-// dateShape is what stands between the first two numbers of a date.
-func dateShape(date string) string {
-	_, gaps, _ := sixNumbers(date)
+// dateSeparator returns the text between the first two numbers of a date.
+func dateSeparator(date string) string {
+	_, gaps, _ := splitDate(date)
 	return gaps[1]
 }
 
-// resolve reads a local date as the other dates of its series allow.
-func (in *series) resolve(date string) (time.Time, Clock) {
-	readings := readDate(date)
-	for o, out := range in.orders[dateShape(date)] {
-		if out {
-			readings[o] = time.Time{}
+// resolve parses a local date in the orders that the series has not ruled out.
+func (ser *series) resolve(date string) (time.Time, Clock) {
+	candidates := parseDate(date)
+	for o, excluded := range ser.excludedOrders[dateSeparator(date)] {
+		if excluded {
+			candidates[o] = time.Time{}
 		}
 	}
-	at, clock := readings.alone()
-	if clock == NoClock && readDate(date) != (dateReadings{}) {
-		clock = Ambiguous // each order was ruled out by some date: the locale changed
+	at, clock := candidates.unique()
+	if clock == NoClock && parseDate(date) != (dateCandidates{}) {
+		clock = Ambiguous // every order was ruled out, so the locale must have changed
 	}
 	return at, clock
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The text layout, one record:
+// A record in the text layout looks like this:
 //
 //	12/29/2018 11:31:51 PM - Process(14223.1) User(mqm) Program(amqzmuc0)
 //	                    Host(h) Installation(Installation1)
@@ -13,151 +13,149 @@ import (
 //	                    Time(2018-12-29T23:31:51.943Z)
 //	                    CommentInsert1(...)
 //	                   (blank)
-//	AMQ7467I: the message, in one line or several
+//	AMQ7467I: the message, on one or more lines
 //	                   (blank)
 //	EXPLANATION and ACTION, in the language of the queue manager
 //	----- amqxxxx.c : 439 ----------------------------------------
 //
-// In 7.0 the message follows the first line, up to 8.0 the last line is
-// dashes alone, and Windows indents by 22. The date is in the writer's locale,
-// nothing else of the frame is.
+// In 7.0 the message directly follows the first line. Up to 8.0 the trailer has
+// only dashes. Windows indents by 22. Only the date is localized in the header.
 
-// How long the last line of a record is at least, and how long it always was:
-// where it has no end of line, nothing less tells that it is whole.
+// Minimum and usual length of the trailer line. A trailer without a line ending is
+// complete only if it has the usual length.
 const (
-	shortestTrailer = 40
+	minTrailerWidth = 40
 	trailerWidth    = 79
 )
 
-var processWord = []byte("- Process(")
+var processMarker = []byte("- Process(")
 
-// findHeader finds the first line of a record in a line: where its date
-// begins, and the byte behind Process(...).
+// findHeader finds a record header in a line. It returns the start of the date and the
+// end of Process(...).
 func findHeader(text []byte) (at, end int, found bool) {
 	from := 0
 	for {
-		n := bytes.Index(text[from:], processWord)
+		n := bytes.Index(text[from:], processMarker)
 		if n < 0 {
 			return 0, 0, false
 		}
 		word := from + n
-		from = word + len(processWord)
+		from = word + len(processMarker)
 		i := from
-		for i < len(text) && (digit(text[i]) || text[i] == '.') {
+		for i < len(text) && (isDigit(text[i]) || text[i] == '.') {
 			i++
 		}
 		if i == from || i == len(text) || text[i] != ')' {
 			continue
 		}
-		if at, found := dateBefore(text[:word]); found {
+		if at, found := trailingDate(text[:word]); found {
 			return at, i + 1, true
 		}
 	}
 }
 
-// trailer tells whether a line is the last of a record.
-func trailer(text []byte) bool {
+// isTrailer reports whether text is the last line of a record.
+func isTrailer(text []byte) bool {
 	text = trimRight(text)
-	return len(text) >= shortestTrailer && bytes.HasPrefix(text, []byte("-----")) && bytes.HasSuffix(text, []byte("---"))
+	return len(text) >= minTrailerWidth && bytes.HasPrefix(text, []byte("-----")) && bytes.HasSuffix(text, []byte("---"))
 }
 
-// step says what a line does to an open record.
-type step uint8
+// feedResult is the state of a pending record after a line.
+type feedResult uint8
 
 const (
-	more  step = iota
-	ended      // the message has
-	whole
-	broken
-	overlong
+	needMore     feedResult = iota
+	messageEnded            // explanation and action follow
+	recordComplete
+	recordTorn
+	recordTooLong
 )
 
-// open is a text record that is being read.
-type open struct {
-	line    int
-	offset  int64
-	sure    bool   // the date is known not to run into what stands before it
-	kept    []byte // the header, then the message
-	date    int    // length of the date in kept
-	message int    // where the message begins in kept; 0: it has not begun
-	inBody  bool   // the message has ended
+// pendingRecord is a text record that is being read.
+type pendingRecord struct {
+	line         int
+	offset       int64
+	dateIntact   bool   // the date cannot have merged with preceding text
+	text         []byte // header followed by message
+	dateLen      int
+	messageStart int  // offset in text; 0 until the message starts
+	inBody       bool // the message has ended
 }
 
-// begin opens a record whose date begins at a byte of a line.
-func (s *scanner) begin(l line, at int) {
+// beginRecord starts a record whose date is at offset at in the line.
+func (s *scanner) beginRecord(l line, at int) {
 	_, end, _ := findHeader(l.text[at:])
-	o := &s.spare
-	*o = open{line: l.number, offset: l.offset + int64(at), kept: o.kept[:0]}
-	o.sure = at == 0 || at > 1 && l.text[at-1] == ' ' && l.text[at-2] == ' '
+	p := &s.pendingBuf
+	*p = pendingRecord{line: l.number, offset: l.offset + int64(at), text: p.text[:0]}
+	p.dateIntact = at == 0 || at > 1 && l.text[at-1] == ' ' && l.text[at-2] == ' '
 	header := l.text[at : at+end]
-	o.date = bytes.LastIndex(header, processWord)
-	o.kept = append(o.kept, header...)
-	s.open = o
+	p.dateLen = bytes.LastIndex(header, processMarker)
+	p.text = append(p.text, header...)
+	s.pending = p
 }
 
-// first takes the rest of the first line.
-func (o *open) first(text []byte) { o.kept = append(o.kept, text...) }
+// appendHeader appends the rest of the first line.
+func (p *pendingRecord) appendHeader(text []byte) { p.text = append(p.text, text...) }
 
-// id gives the id of the message, empty when it has not begun.
-func (o *open) id() string {
+// id returns the message ID, or "" if the message has not started.
+func (p *pendingRecord) id() string {
 	var r Record
-	if o.message > 0 {
-		r.setID(string(o.kept[o.message:min(len(o.kept), o.message+16)]))
+	if p.messageStart > 0 {
+		r.setID(string(p.text[p.messageStart:min(len(p.text), p.messageStart+16)]))
 	}
 	return r.ID
 }
 
-// feed takes the next line.
-func (o *open) feed(l line) step {
-	if len(o.kept)+len(l.text) > maxRecord {
-		return overlong
+// feed processes the next line.
+func (p *pendingRecord) feed(l line) feedResult {
+	if len(p.text)+len(l.text) > maxRecord {
+		return recordTooLong
 	}
 	switch {
-	case len(l.text) > 0 && l.text[0] == '-' && trailer(l.text):
+	case len(l.text) > 0 && l.text[0] == '-' && isTrailer(l.text):
 		switch {
 		case !l.ended && len(l.text) < trailerWidth:
-			return more
-		case o.message == 0:
-			return broken
+			return needMore
+		case p.messageStart == 0:
+			return recordTorn
 		}
-		return whole
-	case o.inBody:
-	case o.message > 0:
-		if blank(l.text) {
-			o.inBody = true
-			return ended
+		return recordComplete
+	case p.inBody:
+	case p.messageStart > 0:
+		if isBlank(l.text) {
+			p.inBody = true
+			return messageEnded
 		}
-		o.kept = append(append(o.kept, ' '), trimRight(l.text)...)
-	case idEnds(l.text):
-		o.kept = append(o.kept, '\n')
-		o.message = len(o.kept)
-		o.kept = append(o.kept, trimRight(l.text)...)
-	case !blank(l.text):
-		o.kept = append(append(o.kept, '\n'), l.text...)
+		p.text = append(append(p.text, ' '), trimRight(l.text)...)
+	case startsWithID(l.text):
+		p.text = append(p.text, '\n')
+		p.messageStart = len(p.text)
+		p.text = append(p.text, trimRight(l.text)...)
+	case !isBlank(l.text):
+		p.text = append(append(p.text, '\n'), l.text...)
 	}
-	return more
+	return needMore
 }
 
-// idEnds tells whether a line begins with a message id and a colon.
-func idEnds(text []byte) bool {
+// startsWithID reports whether text starts with a message ID and a colon.
+func startsWithID(text []byte) bool {
 	n := idLength(text)
 	return n > 0 && n < len(text) && text[n] == ':'
 }
 
-// longestBody is how far a body is passed over at once.
-const longestBody = 4 << 10
+// maxSkippedBody limits how far skipBody looks ahead.
+const maxSkippedBody = 4 << 10
 
-// passBody passes explanation and action at once where nothing in them may be
-// the start of another record; most of a log is of such. Else they are read line
-// by line.
-func (s *scanner) passBody() {
-	rest := s.buf[s.lo:min(s.hi, s.lo+longestBody)]
+// skipBody skips the explanation and action in one step, unless they could contain the
+// start of another record. They make up most of a log.
+func (s *scanner) skipBody() {
+	rest := s.buf[s.lo:min(s.hi, s.lo+maxSkippedBody)]
 	n := bytes.Index(rest, []byte("\n-----"))
-	if n < 0 || s.zeroed || rest[0] == '-' || rest[0] == '{' {
+	if n < 0 || s.hasZeros || rest[0] == '-' || rest[0] == '{' {
 		return
 	}
 	body := rest[:n+1]
-	for _, start := range [][]byte{processWord, []byte("\n{"), []byte("Z AMQ")} {
+	for _, start := range [][]byte{processMarker, []byte("\n{"), []byte("Z AMQ")} {
 		if bytes.Contains(body, start) {
 			return
 		}
@@ -166,25 +164,25 @@ func (s *scanner) passBody() {
 	s.skip(len(body))
 }
 
-// record makes the record of what was kept.
-func (o *open) record() Record {
-	kept := string(o.kept)
-	r := Record{Layout: Text, Line: o.line, Offset: o.offset, Text: kept[o.message:]}
+// record parses the collected text.
+func (p *pendingRecord) record() Record {
+	text := string(p.text)
+	r := Record{Layout: Text, Line: p.line, Offset: p.offset, Text: text[p.messageStart:]}
 	r.setID(r.Text)
-	r.items(kept[o.date+len("- ") : o.message-1])
-	if o.sure {
-		r.Date = strings.TrimSpace(kept[:o.date])
+	r.parseHeader(text[p.dateLen+len("- ") : p.messageStart-1])
+	if p.dateIntact {
+		r.Date = strings.TrimSpace(text[:p.dateLen])
 	}
 	if r.Clock != UTC {
-		r.Time, r.Clock = readDate(r.Date).alone()
+		r.Time, r.Clock = parseDate(r.Date).unique()
 	}
 	return r
 }
 
-// items reads NAME(value) NAME(value) of a header. A value may hold brackets,
-// even one that nothing closes: then it ends with its line. What comes first
-// counts, so that no insert can pass for more than it is.
-func (r *Record) items(text string) {
+// parseHeader parses the NAME(value) items of a header. A value may contain parentheses;
+// if they are unbalanced, it ends at the last one on its line. The first value for a name
+// wins, so the contents of an insert cannot override a field.
+func (r *Record) parseHeader(text string) {
 	for row := range strings.SplitSeq(text, "\n") {
 		for {
 			start := strings.IndexByte(row, '(')
@@ -192,30 +190,29 @@ func (r *Record) items(text string) {
 				break
 			}
 			key := lastWord(row[:start])
-			end := closing(row[start:])
+			end := matchingParen(row[start:])
 			if end < 0 {
 				end = strings.LastIndexByte(row[start:], ')')
 			}
 			if end < 0 {
 				break
 			}
-			r.item(key, row[start+1:start+end])
+			r.setHeaderField(key, row[start+1:start+end])
 			row = row[start+end+1:]
 		}
 	}
 }
 
-// lastWord gives the letters and digits that a text ends with.
+// lastWord returns the trailing letters and digits of text.
 func lastWord(text string) string {
 	i := len(text)
-	for i > 0 && (letter(text[i-1]) || digit(text[i-1])) {
+	for i > 0 && (isLetter(text[i-1]) || isDigit(text[i-1])) {
 		i--
 	}
 	return text[i:]
 }
 
-// item stores one value of a header.
-func (r *Record) item(key, value string) {
+func (r *Record) setHeaderField(key, value string) {
 	switch key {
 	case "Process":
 		value, _, _ = strings.Cut(value, ".")
@@ -233,7 +230,7 @@ func (r *Record) item(key, value string) {
 			r.setTime(value)
 		}
 	default:
-		r.insert(key, value)
+		r.setInsert(key, value)
 	}
 }
 
@@ -243,9 +240,9 @@ func setOnce(field *string, value string) {
 	}
 }
 
-// closing gives the place of the bracket that closes the one a text begins
-// with; -1 when none does.
-func closing(text string) int {
+// matchingParen returns the index of the parenthesis that closes the one at the start of
+// text, or -1.
+func matchingParen(text string) int {
 	depth := 0
 	for i := 0; i < len(text); i++ {
 		switch text[i] {

@@ -5,18 +5,17 @@ import (
 	"strings"
 )
 
-// NameError says that a text can't be a data set's name in a statement.
+// NameError reports an invalid data set name.
 type NameError struct{ Name string }
 
-// Error names it.
-func (e *NameError) Error() string { return fmt.Sprintf("%.60q is no name of a data set", e.Name) }
+// Error implements the error interface.
+func (e *NameError) Error() string { return fmt.Sprintf("%.60q is not a valid data set name", e.Name) }
 
-// Delete writes the statement that deletes an archive log, on one line. It is of a
-// data set that is not VSAM, and of nothing else by that name; NOPURGE leaves one whose
-// retention has not ended. Of one that DFSMShsm has migrated the kind of entry is left
-// out: with it the data set is recalled before it is deleted, without it DFSMShsm
-// deletes it where it is (DFSMS Access Method Services Commands, DELETE). The error is
-// a [*NameError].
+// Delete returns the one-line statement that deletes an archive log. NONVSAM prevents
+// deleting another kind of entry with that name, and NOPURGE protects a data set whose
+// retention period has not ended. NONVSAM is omitted for a migrated data set, because it
+// would make DFSMShsm recall the data set before deleting it (DFSMS Access Method
+// Services Commands, DELETE). The error is a [*NameError].
 func Delete(name string, migrated bool) (string, error) {
 	quoted, err := Quote(name)
 	switch {
@@ -28,31 +27,31 @@ func Delete(name string, migrated bool) (string, error) {
 	return "DELETE " + quoted + " NONVSAM NOPURGE", nil
 }
 
-// Quote gives the name of a data set as it stands in a statement. Within
-// apostrophes no character of it means anything else; a name with one in it is
-// none. So is a generic one: an asterisk would stand for more than was meant.
+// Quote returns a data set name in apostrophes, where no character has a special meaning.
+// It rejects invalid names, including those with an apostrophe and generic names, which
+// could match other data sets.
 func Quote(name string) (string, error) {
-	if !isName(name) {
+	if !isDataSetName(name) {
 		return "", &NameError{name}
 	}
 	return "'" + name + "'", nil
 }
 
-// The characters of a qualifier, and those that it can't begin with.
+// Rules for data set names.
 const (
-	nameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ@#$0123456789-"
-	notFirst       = "0123456789-"
-	longestName    = 44
+	qualifierChars    = "ABCDEFGHIJKLMNOPQRSTUVWXYZ@#$0123456789-"
+	invalidFirstChars = "0123456789-"
+	maxNameLength     = 44
 )
 
-// isName tells whether a text is the name of a data set: qualifiers of up to
-// eight characters with points between, 44 in all (DFSMS Using Data Sets).
-func isName(name string) bool {
-	if len(name) > longestName {
+// isDataSetName reports whether name consists of dot-separated qualifiers of up to 8
+// characters and is at most 44 characters long (DFSMS Using Data Sets).
+func isDataSetName(name string) bool {
+	if len(name) > maxNameLength {
 		return false
 	}
 	for qualifier := range strings.SplitSeq(name, ".") {
-		if qualifier == "" || len(qualifier) > 8 || strings.Trim(qualifier, nameCharacters) != "" || strings.Contains(notFirst, qualifier[:1]) {
+		if qualifier == "" || len(qualifier) > 8 || strings.Trim(qualifier, qualifierChars) != "" || strings.Contains(invalidFirstChars, qualifier[:1]) {
 			return false
 		}
 	}

@@ -18,36 +18,36 @@ func TestDelete(t *testing.T) {
 	}
 }
 
-func TestDeleteRefuses(t *testing.T) {
-	for what, name := range map[string]string{
-		"nothing":                "",
+func TestDeleteRejectsInvalidNames(t *testing.T) {
+	for label, name := range map[string]string{
+		"empty":                  "",
 		"generic":                "A.*",
 		"generic in a qualifier": "A.A%",
 		"an apostrophe":          "A.A' PURGE",
 		"two names":              "A.A B.B",
 		"a second line":          "A.A\nDELETE B",
 		"a member":               "A.A(B)",
-		"small letters":          "a.a1",
+		"lower case":             "a.a1",
 		"45 characters":          strings.Repeat("AAAAAAAA.", 4) + "AAAAAAA.A",
 		"an empty qualifier":     "A..B",
 		"a digit first":          "A.1B",
 	} {
 		if got, err := idcams.Delete(name, false); got != "" || !errors.As(err, new(*idcams.NameError)) {
-			t.Errorf("%s: got %q, %v", what, got, err)
+			t.Errorf("%s: got %q, %v", label, got, err)
 		}
 	}
 }
 
-// Every statement is one line that access method services reads whole, deletes
-// one data set that is not VSAM, and ends no retention.
-func TestDeletesAreHarmless(t *testing.T) {
+// Every statement fits on one input line, deletes one non-VSAM data set and respects its
+// retention period.
+func TestDeleteStatementIsSafe(t *testing.T) {
 	qualifier := rapid.StringMatching(`[A-Z@#$][A-Z0-9@#$-]{0,7}`)
 	rapid.Check(t, func(t *rapid.T) {
 		name := strings.Join(rapid.SliceOfN(qualifier, 1, 5).Draw(t, "name"), ".")
 		got, err := idcams.Delete(name, false)
 		if len(name) > 44 {
 			if err == nil {
-				t.Fatal("too long a name was taken")
+				t.Fatal("accepted a name that is too long")
 			}
 			return
 		}

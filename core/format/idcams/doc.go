@@ -1,8 +1,7 @@
-// Package idcams reads what access method services print of catalog entries
-// (LISTCAT ENTRIES(...) ALL), and writes the statements that delete data sets.
+// Package idcams parses the output of the IDCAMS command LISTCAT ENTRIES(...) ALL and
+// builds DELETE statements.
 //
-// Fields are found by their names and not by their columns; what a release adds
-// is passed over. An entry that breaks off is an [*Error], because a field that
-// is missing would look as if it had no value. What the catalog does not have is
-// [Listing.Missing]: it was asked for and is not catalogued.
+// Fields are recognized by name, not by column, and unknown fields are ignored. A
+// truncated entry is an [*Error], because a missing field would look like one without a
+// value. Requested entries that are not catalogued are listed in [Listing.Missing].
 package idcams

@@ -2,33 +2,32 @@ package idcams
 
 import (
 	"strconv"
+	"strings"
 	"time"
 )
 
-// Listing is what LISTCAT printed.
+// Listing is the parsed output of LISTCAT.
 type Listing struct {
 	NonVSAM  []NonVSAM
 	Clusters []Cluster
-	// Missing are the entries that were asked for and are not catalogued
-	// (IDC3012I).
+	// Missing lists the requested entries that are not catalogued (IDC3012I).
 	Missing []string
-	// Code is the highest condition code (IDC0001I, IDC0002I); HasCode: it was
-	// printed. 4 says that some entry was not found. Above it the catalog could
-	// not be asked for all, and what is not listed may be there.
+	// Code is the highest condition code (IDC0001I, IDC0002I), if HasCode is set. Code 4
+	// means that an entry was not found. A higher code means that the catalog search
+	// failed, so unlisted entries may still exist.
 	Code    int
 	HasCode bool
-	// Messages are the messages, as printed.
+	// Messages holds all IDCAMS messages in order.
 	Messages []Message
 }
 
-// Message is a message of access method services.
+// Message is an IDCAMS message.
 type Message struct {
 	ID, Text string
 	Line     int
 }
 
-// NonVSAM is a catalog entry of a data set that is not VSAM, such as an archive
-// log.
+// NonVSAM is the catalog entry of a non-VSAM data set, such as an archive log.
 type NonVSAM struct {
 	Name       string
 	Catalog    string // IN-CAT
@@ -36,7 +35,7 @@ type NonVSAM struct {
 	Expiration Expiration
 	Volumes    []Volume
 	Classes    Classes
-	Line       int // where the entry begins, from 1
+	Line       int // first line of the entry, from 1
 }
 
 // Cluster is a catalog entry of a linear VSAM data set with its data component,
@@ -50,33 +49,33 @@ type Cluster struct {
 	Linear     Answer
 	Classes    Classes
 
-	// Of the data component.
+	// The following fields describe the data component.
 	SpaceType string // CYLINDER, TRACK, ...
 	Primary   Number // in units of SpaceType
 	Secondary Number
-	Extents   Number // in total, as its statistics say
+	Extents   Number // total, from the statistics
 	CISize    Number
-	Allocated Number // HI-A-RBA: bytes that are allocated
+	Allocated Number // HI-A-RBA: allocated bytes
 	Used      Number // HI-U-RBA: bytes up to the highest one in use
 	Volumes   []Volume
 
-	// Extended says EXTENDED: the format that extent constraint removal and
-	// extended addressability need. Addressable says EXT-ADDR: it may be larger
-	// than 4 GB.
+	// Extended is the EXTENDED attribute: the format required for extent constraint
+	// removal and extended addressability. Addressable is EXT-ADDR: the data set may
+	// exceed 4 GB.
 	Extended, Addressable Answer
-	// Constraint tells whether extent constraint removal is in force. The catalog
-	// does not print it: yes where there are more extents than are possible
-	// without it, or where the format has no room for it no; else not known.
-	Constraint Answer
+	// ConstraintRemoval reports whether extent constraint removal is in effect. LISTCAT
+	// does not print it, so it is inferred: Yes if there are more than [MaxExtents]
+	// extents, No if the format is not extended, and otherwise Unknown.
+	Constraint/*rename:Constraint:ConstraintRemoval*/ Answer
 
-	ShareRegions, ShareSystems int // SHROPTNS; 0: not printed
+	ShareRegions, ShareSystems int // SHROPTNS; 0 if not printed
 	Line                       int
 }
 
-// Classes are the SMS classes; empty: not printed or none.
+// Classes holds the SMS classes. A class is empty if it is unset or not printed.
 type Classes struct{ Storage, Management, Data string }
 
-// Managed tells whether SMS manages the data set.
+// Managed reports whether SMS manages the data set.
 func (c Classes) Managed() bool { return c.Storage != "" }
 
 // Volume is a volume of a data set.
@@ -90,38 +89,119 @@ type Volume struct {
 	Sequence        Number // FSEQN: the file's number on a tape
 }
 
-// Number is a number as printed. The zero value is not known.
+// Number is an optional number. The zero value is unknown.
 type Number struct {
 	Value int64
 	Known bool
 }
 
-// Answer is yes or no. The zero value is not known.
-type Answer uint8
+// YesNo is an optional boolean. The zero value is unknown.
+type Answer /*rename:Answer:YesNo*/ uint8
 
-// The values of an Answer.
+// Values of YesNo.
 const (
-	Unsaid Answer = iota
+	Unsaid/*rename:Unsaid:Unknown*/ Answer = iota
 	No
 	Yes
 )
 
-// String gives YES, NO, or nothing.
+// String returns "YES", "NO" or "".
 func (a Answer) String() string { return [...]string{"", "NO", "YES"}[min(a, Yes)] }
 
-// Expiration is what a catalog says of the day from which on a data set may be
-// deleted without PURGE. The zero value is not known.
+// Expiration is the day from which a data set can be deleted without PURGE. The zero
+// value is unknown.
 type Expiration struct {
 	Known bool
-	Never bool      // 1999.365, 1999.366, 9999.nnn: not before an operator says so
-	Day   time.Time // zero: none was given, 0000.000
+	Never bool      // 1999.365, 1999.366 or 9999.nnn
+	Day   time.Time // zero if there is no expiration date (0000.000)
 }
 
-// Error says in which line a listing can't be read, and why.
+// Error is a parse error in a listing.
 type Error struct {
 	Line int // from 1
 	Text string
 }
 
-// Error gives "line n: text".
+// Error returns "line n: text".
 func (e *Error) Error() string { return "line " + strconv.Itoa(e.Line) + ": " + e.Text }
+
+// MaxExtents is the limit on the total number of extents without extent constraint
+// removal. MaxExtentsPerVolume always applies (DFSMS Using Data Sets).
+const (
+	MostExtents  = /*rename:MostExtents:MaxExtents*/ 255
+	MostOnVolume = /*rename:MostOnVolume:MaxExtentsPerVolume*/ 123
+)
+
+// Device classes, found in the third byte of a device type.
+const (
+	tapeClass = 0x80
+	diskClass = 0x20
+)
+
+// Tape reports whether the volume's device type is a tape.
+func (v Volume) Tape() Answer {
+	if len(v.Device) != 8 {
+		return Unsaid
+	}
+	class, err := strconv.ParseUint(v.Device[4:6], 16, 8)
+	switch {
+	case err != nil:
+		return Unsaid
+	case class == tapeClass:
+		return Yes
+	case class == diskClass:
+		return No
+	}
+	return Unsaid
+}
+
+// migratedVolumes are the placeholder volume serials of data sets that DFSMShsm or a
+// similar product has migrated.
+var migratedVolumes = map[string]bool{"MIGRAT": true, "ARCIVE": true} //nolint:misspell // ARCIVE is the real volume serial
+
+// Migrated reports whether the data set is migrated and must be recalled before it can be
+// read.
+func (n NonVSAM) Migrated() bool {
+	for _, volume := range n.Volumes {
+		if migratedVolumes[volume.Serial] {
+			return true
+		}
+	}
+	return false
+}
+
+// OnTape reports whether any volume is a tape. It returns Unknown if none is known to be
+// but one might be.
+func (n NonVSAM) OnTape() Answer {
+	result := No
+	for _, volume := range n.Volumes {
+		switch volume.Tape() {
+		case Yes:
+			return Yes
+		case Unsaid:
+			result = Unsaid
+		}
+	}
+	if len(n.Volumes) == 0 {
+		return Unsaid
+	}
+	return result
+}
+
+func (c Cluster) inferConstraintRemoval() Answer {
+	switch {
+	case c.Extents.Known && c.Extents.Value > MostExtents:
+		return Yes
+	case c.Extended == No:
+		return No
+	}
+	return Unsaid
+}
+
+func parseNumber(text string) Number {
+	value, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || strings.HasPrefix(text, "+") {
+		return Number{}
+	}
+	return Number{value, true}
+}

@@ -1,43 +1,43 @@
 package mqini
 
 import (
+	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 )
 
-// File is a configuration file: its stanzas in order, and what in it could not
-// be read or stands there twice.
+// File is a parsed configuration file: its stanzas in order, and any invalid or duplicate
+// lines.
 type File struct {
 	Stanzas  []Stanza
 	Problems []Problem
 }
 
-// Stanza is one stanza. Line is that of its header, End the last before the
-// next header; both count from 1. A name may come more than once, as
-// ApiExitCommon and Service do.
+// Stanza is a section of a file. Line is its header line and End the last line before the
+// next header, both from 1. Names such as ApiExitCommon and Service may repeat.
 type Stanza struct {
 	Name       string
 	Line, End  int
 	Attributes []Attribute
 }
 
-// Attribute is one line Name=Value, without the blanks around the parts and
-// without the quotes around a value.
+// Attribute is a Name=Value line, without surrounding blanks or quotes.
 type Attribute struct {
 	Name, Value string
 	Line        int
 }
 
-// Problem is something in a file that could not be taken as it stands.
+// Problem describes an invalid or ambiguous line.
 type Problem struct {
 	Line int // from 1
 	Text string
 }
 
-// String gives "line N: text".
+// String returns "line N: text".
 func (p Problem) String() string { return fmt.Sprintf("line %d: %s", p.Line, p.Text) }
 
-// All gives the stanzas of a name, in any case.
+// All returns the stanzas with the given name, ignoring case.
 func (f File) All(name string) []Stanza {
 	var found []Stanza
 	for _, stanza := range f.Stanzas {
@@ -48,7 +48,7 @@ func (f File) All(name string) []Stanza {
 	return found
 }
 
-// Get gives the first stanza of a name, in any case, and whether there is one.
+// Get returns the first stanza with the given name, ignoring case.
 func (f File) Get(name string) (Stanza, bool) {
 	for _, stanza := range f.Stanzas {
 		if strings.EqualFold(stanza.Name, name) {
@@ -58,8 +58,7 @@ func (f File) Get(name string) (Stanza, bool) {
 	return Stanza{}, false
 }
 
-// within gives the problems of a stanza's lines.
-func (f File) within(stanza Stanza) []Problem {
+func (f File) problemsIn(stanza Stanza) []Problem {
 	var found []Problem
 	for _, problem := range f.Problems {
 		if stanza.Line <= problem.Line && problem.Line <= stanza.End {
@@ -69,8 +68,8 @@ func (f File) within(stanza Stanza) []Problem {
 	return found
 }
 
-// Get gives the value of the first attribute of a name, in any case. False when
-// there is none, which is not the same as an empty value.
+// Get returns the value of the first attribute with the given name, ignoring case, and
+// whether it exists.
 func (s Stanza) Get(name string) (string, bool) {
 	for _, attribute := range s.All(name) {
 		return attribute.Value, true
@@ -78,8 +77,8 @@ func (s Stanza) Get(name string) (string, bool) {
 	return "", false
 }
 
-// All gives the attributes of a name, in any case. More than one is told in the
-// file's problems: which of them MQ takes is not documented.
+// All returns the attributes with the given name, ignoring case. Duplicates are reported
+// as problems, because MQ does not document which one it uses.
 func (s Stanza) All(name string) []Attribute {
 	var found []Attribute
 	for _, attribute := range s.Attributes {
@@ -88,4 +87,112 @@ func (s Stanza) All(name string) []Attribute {
 		}
 	}
 	return found
+}
+
+// State describes whether an attribute has a usable value.
+type State uint8
+
+// States of a setting. The zero value is NotGiven.
+const (
+	NotGiven State = iota // absent
+	Unclear               // invalid, or has conflicting values
+	Known
+)
+
+// String returns the name of the state.
+func (s State) String() string { return [...]string{"not given", "unclear", "known"}[min(s, Known)] }
+
+// Setting is the typed value of an attribute. Value is set only if State is [Known].
+type Setting[T any] struct {
+	Value T
+	State State
+	Line  int // first occurrence; 0 if absent
+}
+
+// Known reports whether the attribute has exactly one valid value.
+func (s Setting[T]) Known() bool { return s.State == Known }
+
+// stanzaSet holds stanzas of the same name and the problems found in them.
+type stanzaSet struct {
+	stanzas  []Stanza
+	problems []Problem
+}
+
+// findStanzas returns the stanzas with the given name. Duplicates are reported, because
+// MQ does not document which one it uses.
+func findStanzas(f File, name string) *stanzaSet {
+	s := &stanzaSet{stanzas: f.All(name)}
+	for i, stanza := range s.stanzas {
+		s.problems = append(s.problems, f.problemsIn(stanza)...)
+		if i > 0 {
+			s.addProblem(stanza.Line, "duplicate stanza %s, first on line %d", stanza.Name, s.stanzas[0].Line)
+		}
+	}
+	return s
+}
+
+func (s *stanzaSet) addProblem(line int, format string, args ...any) {
+	s.problems = append(s.problems, Problem{line, fmt.Sprintf(format, args...)})
+}
+
+// readSetting parses every occurrence of an attribute. The setting is unclear if any is
+// invalid or they disagree.
+func readSetting[T comparable](s *stanzaSet, name string, parse func(string) (T, error)) Setting[T] {
+	var found Setting[T]
+	for _, stanza := range s.stanzas {
+		for _, attribute := range stanza.All(name) {
+			value, err := parse(attribute.Value)
+			switch {
+			case err != nil:
+				s.addProblem(attribute.Line, "%s=%s: %v", attribute.Name, attribute.Value, err)
+				found.State = Unclear
+			case found.State == NotGiven:
+				found.Value, found.State = value, Known
+			case found.State == Known && found.Value != value:
+				s.addProblem(attribute.Line, "%s=%s differs from line %d", attribute.Name, attribute.Value, found.Line)
+				found.State = Unclear
+			}
+			if found.Line == 0 {
+				found.Line = attribute.Line
+			}
+		}
+	}
+	if found.State != Known {
+		var zero T
+		found.Value = zero
+	}
+	return found
+}
+
+// oneOf returns a parser that accepts the given words, ignoring case.
+func oneOf[T ~string](words ...T) func(string) (T, error) {
+	return func(text string) (T, error) {
+		for _, w := range words {
+			if strings.EqualFold(text, string(w)) {
+				return w, nil
+			}
+		}
+		return "", fmt.Errorf("not one of %v", words)
+	}
+}
+
+// intInRange returns a parser that accepts integers from low to high.
+func intInRange(low, high int64) func(string) (int64, error) {
+	return func(text string) (int64, error) {
+		value, err := strconv.ParseInt(text, 10, 64)
+		switch {
+		case err != nil:
+			return 0, errors.New("not an integer")
+		case value < low || value > high:
+			return 0, fmt.Errorf("not between %d and %d", low, high)
+		}
+		return value, nil
+	}
+}
+
+func nonEmpty(text string) (string, error) {
+	if text == "" {
+		return "", errors.New("no value")
+	}
+	return text, nil
 }

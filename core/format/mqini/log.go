@@ -1,84 +1,139 @@
 package mqini
 
-// LogType is the kind of a queue manager's log.
+import (
+	"regexp"
+	"strings"
+)
+
+// LogType is a queue manager's type of logging.
 type LogType string
 
-// The kinds of log ("Types of logging"). REPLICATED is the linear one of Native
-// HA.
+// Log types ("Types of logging"). Replicated is the linear log of Native HA.
 const (
 	Circular   LogType = "CIRCULAR"
 	Linear     LogType = "LINEAR"
 	Replicated LogType = "REPLICATED"
 )
 
-// LogManagement says who lets go of a linear log's extents.
+// LogManagement determines who deletes the extents of a linear log.
 type LogManagement string
 
-// The managements, since 9.0.2. Under Manual, which is what an older level
-// does, the administrator removes extents; under the other two only the queue
-// manager.
+// Log management modes, available since 9.0.2. With Manual, which is how older releases
+// behave, the administrator deletes extents. With the other two, only the queue manager
+// does.
 const (
 	Manual    LogManagement = "Manual"
 	Automatic LogManagement = "Automatic"
 	Archive   LogManagement = "Archive"
 )
 
-// WriteIntegrity is how the logger writes a page.
+// WriteIntegrity is the method that the logger uses to write a page.
 type WriteIntegrity string
 
-// The ways of writing a page.
+// Write integrity methods.
 const (
 	SingleWrite WriteIntegrity = "SingleWrite"
 	DoubleWrite WriteIntegrity = "DoubleWrite"
 	TripleWrite WriteIntegrity = "TripleWrite"
 )
 
-// The bounds of the documentation ("Log stanza of the qm.ini file"), those of
-// AIX and Linux, which are the wider ones. The lowest LogFilePages is not
-// verified; any above zero is taken.
+// Documented limits ("Log stanza of the qm.ini file") for AIX and Linux, which are the
+// widest. The minimum of LogFilePages is unverified, so any positive value is accepted.
 const (
-	lowPrimary, highPrimary     = 2, 510
-	lowSecondary, highSecondary = 1, 509
-	highFiles                   = 511
-	highPages                   = 65535 // 256 MiB
+	minPrimary, maxPrimary     = 2, 510
+	minSecondary, maxSecondary = 1, 509
+	maxFiles                   = 511
+	maxPages                   = 65535 // 256 MiB
 )
 
-// LogSettings is what qm.ini says of a queue manager's log. To change LogType
-// there changes nothing about the log, only migmqlog does: the queue manager's
-// own LOGTYPE, where its level has one, comes first (case 24).
+// LogSettings holds the Log stanza of qm.ini. Editing LogType there does not change the
+// log (only migmqlog does), so prefer the LOGTYPE that the queue manager reports, if its
+// release has one.
 //
-// Management that is not given is Manual by default; the other attributes have
-// no default once the log is made.
+// Management defaults to Manual. The other attributes have no default once the log
+// exists.
 type LogSettings struct {
 	Type           Setting[LogType]
 	Management     Setting[LogManagement]
 	PrimaryFiles   Setting[int64]
 	SecondaryFiles Setting[int64]
-	FilePages      Setting[int64]  // of 4 KiB
-	Path           Setting[string] // as written: without the folder active, with or without a separator at its end
+	FilePages      Setting[int64]  // in 4 KiB pages
+	Path           Setting[string] // as written: without the "active" directory, and possibly with a trailing separator
 	WriteIntegrity Setting[WriteIntegrity]
 	Problems       []Problem
 }
 
-// Log reads the Log stanza of qm.ini.
+// Log returns the settings in the Log stanza of qm.ini.
 //
-// LogDefaults of mqs.ini says nothing of a queue manager: crtmqm copied it when
-// it made one.
+// It ignores LogDefaults in mqs.ini, which only crtmqm uses.
 func Log(f File) LogSettings {
-	s := sourceOf(f, "Log")
+	s := findStanzas(f, "Log")
 	settings := LogSettings{
-		Type:           settingOf(s, "LogType", word(Circular, Linear, Replicated)),
-		Management:     settingOf(s, "LogManagement", word(Manual, Automatic, Archive)),
-		PrimaryFiles:   settingOf(s, "LogPrimaryFiles", number(lowPrimary, highPrimary)),
-		SecondaryFiles: settingOf(s, "LogSecondaryFiles", number(lowSecondary, highSecondary)),
-		FilePages:      settingOf(s, "LogFilePages", number(1, highPages)),
-		Path:           settingOf(s, "LogPath", filled),
-		WriteIntegrity: settingOf(s, "LogWriteIntegrity", word(SingleWrite, DoubleWrite, TripleWrite)),
+		Type:           readSetting(s, "LogType", oneOf(Circular, Linear, Replicated)),
+		Management:     readSetting(s, "LogManagement", oneOf(Manual, Automatic, Archive)),
+		PrimaryFiles:   readSetting(s, "LogPrimaryFiles", intInRange(minPrimary, maxPrimary)),
+		SecondaryFiles: readSetting(s, "LogSecondaryFiles", intInRange(minSecondary, maxSecondary)),
+		FilePages:      readSetting(s, "LogFilePages", intInRange(1, maxPages)),
+		Path:           readSetting(s, "LogPath", nonEmpty),
+		WriteIntegrity: readSetting(s, "LogWriteIntegrity", oneOf(SingleWrite, DoubleWrite, TripleWrite)),
 	}
 	primary, secondary := settings.PrimaryFiles, settings.SecondaryFiles
-	if sum := primary.Value + secondary.Value; primary.Known() && secondary.Known() && sum > highFiles {
-		s.tell(secondary.Line, "LogPrimaryFiles and LogSecondaryFiles are %d, more than %d", sum, highFiles)
+	if sum := primary.Value + secondary.Value; primary.Known() && secondary.Known() && sum > maxFiles {
+		s.addProblem(secondary.Line, "LogPrimaryFiles and LogSecondaryFiles total %d; the maximum is %d", sum, maxFiles)
 	}
 	settings.Problems = s.problems
 	return settings
+}
+
+// windowsPath matches a path that starts with a drive letter or a UNC prefix.
+var windowsPath = regexp.MustCompile(`^([A-Za-z]:|\\\\)`)
+
+// joinPath joins path elements with the separator of the first one's platform.
+func joinPath(first string, parts ...string) string {
+	separator := "/"
+	if windowsPath.MatchString(first) {
+		separator = `\`
+	}
+	first = strings.TrimSuffix(trimSeparators(first), separator) // trimSeparators keeps the root's separator
+	return strings.Join(append([]string{first}, parts...), separator)
+}
+
+// trimSeparators removes trailing separators. A backslash is a separator only in Windows
+// paths.
+func trimSeparators(path string) string {
+	separators := "/"
+	if windowsPath.MatchString(path) {
+		separators = `\/`
+	}
+	if trimmed := strings.TrimRight(path, separators); trimmed != "" {
+		return trimmed
+	}
+	return path
+}
+
+// LogDir returns a log path without a trailing separator or "active" directory. It gives
+// the same result for LogPath in qm.ini, which omits "active", and LOGPATH in DISPLAY
+// QMSTATUS, which includes it.
+func LogFolder /*rename:LogFolder:LogDir*/ (path string) string {
+	path = trimSeparators(path)
+	for _, end := range []string{"/active", `\active`} {
+		if dir, found := strings.CutSuffix(path, end); found && dir != "" && (end[0] == '/' || windowsPath.MatchString(path)) {
+			return trimSeparators(dir)
+		}
+	}
+	return path
+}
+
+// ActiveDir returns the directory that holds the extents, given either form of log path.
+func ActiveFolder /*rename:ActiveFolder:ActiveDir*/ (path string) string {
+	return joinPath(LogFolder(path), "active")
+}
+
+// SameLog reports whether two log paths, in either form, name the same directory. It does
+// not follow links. Windows paths may differ in case and separators.
+func SameLog(a, b string) bool {
+	if windowsPath.MatchString(a) && windowsPath.MatchString(b) {
+		return strings.EqualFold(strings.ReplaceAll(LogFolder(strings.ToLower(a)), "/", `\`), strings.ReplaceAll(LogFolder(strings.ToLower(b)), "/", `\`))
+	}
+	return LogFolder(a) == LogFolder(b)
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// qmIni is laid out as crtmqm writes it and people edit it.
+// qmIni is a qm.ini as written by crtmqm and then edited by hand.
 const qmIni = `#*******************************************************************#
 #* Module Name: qm.ini                                             *#
 #*******************************************************************#
@@ -43,7 +43,7 @@ DiagnosticMessages:
    Severities    = E,S,T
 `
 
-func show[T any](s Setting[T]) string {
+func formatSetting[T any](s Setting[T]) string {
 	if !s.Known() {
 		return s.State.String()
 	}
@@ -53,29 +53,29 @@ func show[T any](s Setting[T]) string {
 func TestLog(t *testing.T) {
 	const nativeHA = "Log:\n   LogType          = REPLICATED\n   LogManagement    = Automatic\n   LogPrimaryFiles=10\n   LogSecondaryFiles=10\n   LogFilePages=8192\n   LogPath=/var/mqm/log/QM1/\n"
 	tests := map[string]struct{ text, want, problems string }{
-		"usual":          {qmIni, "LINEAR Archive 3 2 4096 /var/mqm/log/ORDERS!PROD/ TripleWrite", ""},
-		"Native HA":      {nativeHA, "REPLICATED Automatic 10 10 8192 /var/mqm/log/QM1/ not given", ""},
-		"any case":       {"LOG:\nlogtype=linear\nLOGMANAGEMENT=manual\n", "LINEAR Manual not given not given not given not given not given", ""},
-		"no LogType":     {"Log:\n   LogPath=/a\n", "not given not given not given not given not given /a not given", ""},
-		"no stanza":      {"TCP:\n", "not given not given not given not given not given not given not given", ""},
-		"commented":      {"Log:\n#  LogType=LINEAR\n   LogPath=/a\n", "not given not given not given not given not given /a not given", ""},
-		"comment behind": {"Log:\n   LogType=LINEAR # since 2019\n", "unclear not given not given not given not given not given not given", "line 2: LogType=LINEAR # since 2019: not one of [CIRCULAR LINEAR REPLICATED]"},
-		"two kinds": {"Log:\n LogType=LINEAR\n LogType=CIRCULAR\n", "unclear not given not given not given not given not given not given",
-			"line 3: LogType twice in the stanza Log, first in line 2; line 3: LogType=CIRCULAR differs from line 2"},
-		"twice the same": {"Log:\n LogType=LINEAR\n LogType=Linear\n", "LINEAR not given not given not given not given not given not given",
-			"line 3: LogType twice in the stanza Log, first in line 2"},
+		"usual":            {qmIni, "LINEAR Archive 3 2 4096 /var/mqm/log/ORDERS!PROD/ TripleWrite", ""},
+		"Native HA":        {nativeHA, "REPLICATED Automatic 10 10 8192 /var/mqm/log/QM1/ not given", ""},
+		"any case":         {"LOG:\nlogtype=linear\nLOGMANAGEMENT=manual\n", "LINEAR Manual not given not given not given not given not given", ""},
+		"no LogType":       {"Log:\n   LogPath=/a\n", "not given not given not given not given not given /a not given", ""},
+		"no stanza":        {"TCP:\n", "not given not given not given not given not given not given not given", ""},
+		"commented":        {"Log:\n#  LogType=LINEAR\n   LogPath=/a\n", "not given not given not given not given not given /a not given", ""},
+		"trailing comment": {"Log:\n   LogType=LINEAR # since 2019\n", "unclear not given not given not given not given not given not given", "line 2: LogType=LINEAR # since 2019: not one of [CIRCULAR LINEAR REPLICATED]"},
+		"conflicting types": {"Log:\n LogType=LINEAR\n LogType=CIRCULAR\n", "unclear not given not given not given not given not given not given",
+			"line 3: duplicate LogType in stanza Log, first on line 2; line 3: LogType=CIRCULAR differs from line 2"},
+		"duplicate value": {"Log:\n LogType=LINEAR\n LogType=Linear\n", "LINEAR not given not given not given not given not given not given",
+			"line 3: duplicate LogType in stanza Log, first on line 2"},
 		"two stanzas": {"Log:\n LogType=LINEAR\n LogPath=/a\nTCP:\nLog:\n LogType=REPLICATED\n", "unclear not given not given not given not given /a not given",
-			"line 5: a second stanza Log, the first is in line 1; line 6: LogType=REPLICATED differs from line 2"},
+			"line 5: duplicate stanza Log, first on line 1; line 6: LogType=REPLICATED differs from line 2"},
 		"empty":   {"Log:\n LogType=\n LogPath=\n", "unclear not given not given not given not given unclear not given", "line 2: LogType=: not one of [CIRCULAR LINEAR REPLICATED]; line 3: LogPath=: no value"},
-		"numbers": {"Log:\n LogPrimaryFiles=511\n LogSecondaryFiles=many\n LogFilePages=65536\n", "not given not given unclear unclear unclear not given not given", "line 2: LogPrimaryFiles=511: not from 2 to 510; line 4: LogFilePages=65536: not from 1 to 65535; line 3: LogSecondaryFiles=many: not a whole number"},
+		"numbers": {"Log:\n LogPrimaryFiles=511\n LogSecondaryFiles=many\n LogFilePages=65536\n", "not given not given unclear unclear unclear not given not given", "line 2: LogPrimaryFiles=511: not between 2 and 510; line 4: LogFilePages=65536: not between 1 and 65535; line 3: LogSecondaryFiles=many: not an integer"},
 		"too many": {"Log:\n LogPrimaryFiles=500\n LogSecondaryFiles=20\n", "not given not given 500 20 not given not given not given",
-			"line 3: LogPrimaryFiles and LogSecondaryFiles are 520, more than 511"},
-		"unread line": {"Log:\n LogType LINEAR\n", "not given not given not given not given not given not given not given", "line 2: neither a stanza nor an attribute"},
+			"line 3: LogPrimaryFiles and LogSecondaryFiles total 520; the maximum is 511"},
+		"invalid line": {"Log:\n LogType LINEAR\n", "not given not given not given not given not given not given not given", "line 2: expected a stanza or attribute"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			s := Log(Parse([]byte(test.text)))
-			got := strings.Join([]string{show(s.Type), show(s.Management), show(s.PrimaryFiles), show(s.SecondaryFiles), show(s.FilePages), show(s.Path), show(s.WriteIntegrity)}, " ")
+			got := strings.Join([]string{formatSetting(s.Type), formatSetting(s.Management), formatSetting(s.PrimaryFiles), formatSetting(s.SecondaryFiles), formatSetting(s.FilePages), formatSetting(s.Path), formatSetting(s.WriteIntegrity)}, " ")
 			if got != test.want {
 				t.Errorf("%s\nwant %s", got, test.want)
 			}
@@ -87,20 +87,20 @@ func TestLog(t *testing.T) {
 // checkProblems compares problems in any order.
 func checkProblems(t *testing.T, got []Problem, want string) {
 	t.Helper()
-	left := want
+	remaining := want
 	for _, problem := range got {
-		if !strings.Contains(left, problem.String()) {
+		if !strings.Contains(remaining, problem.String()) {
 			t.Errorf("problem %s, want %s", problem, want)
 		}
-		left = strings.Replace(left, problem.String(), "", 1)
+		remaining = strings.Replace(remaining, problem.String(), "", 1)
 	}
-	if strings.Trim(left, "; ") != "" {
-		t.Errorf("no problem %s", left)
+	if strings.Trim(remaining, "; ") != "" {
+		t.Errorf("missing problem %s", remaining)
 	}
 }
 
-func TestLogFolders(t *testing.T) {
-	for _, test := range []struct{ path, folder, active string }{
+func TestLogDirs(t *testing.T) {
+	for _, test := range []struct{ path, dir, active string }{
 		{"/var/mqm/log/QM1/", "/var/mqm/log/QM1", "/var/mqm/log/QM1/active"},
 		{"/var/mqm/log/QM1/active/", "/var/mqm/log/QM1", "/var/mqm/log/QM1/active"},
 		{"/var/mqm/log/QM1//active", "/var/mqm/log/QM1", "/var/mqm/log/QM1/active"},
@@ -110,8 +110,8 @@ func TestLogFolders(t *testing.T) {
 		{`/log/a\active`, `/log/a\active`, `/log/a\active/active`},
 		{"/active", "/active", "/active/active"},
 	} {
-		if got := LogFolder(test.path); got != test.folder {
-			t.Errorf("%s: folder %s, want %s", test.path, got, test.folder)
+		if got := LogFolder(test.path); got != test.dir {
+			t.Errorf("%s: directory %s, want %s", test.path, got, test.dir)
 		}
 		if got := ActiveFolder(test.path); got != test.active {
 			t.Errorf("%s: active %s, want %s", test.path, got, test.active)

@@ -3,43 +3,43 @@ package mqini
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
-// Manager is a queue manager as mqs.ini or dspmqinf knows it. What is not given
-// is empty.
+// Manager is a queue manager entry in mqs.ini or dspmqinf output. Absent attributes are
+// empty.
 type Manager struct {
 	Name             string
 	Prefix           string
-	Directory        string // the folder's name, transformed from the queue manager's
-	DataPath         string // where the data is, when crtmqm was told so
-	InstallationName string // not in what dspmqinf -o command prints
-	Line             int    // of the stanza
+	Directory        string // directory name, derived from Name
+	DataPath         string // data directory, if one was specified to crtmqm
+	InstallationName string // absent from the output of dspmqinf -o command
+	Line             int    // first line of the stanza
 	Problems         []Problem
 
-	disputed bool // an attribute that says where the data is is unclear
+	unclearPath bool // Prefix, Directory or DataPath is unclear
 }
 
-// Errors of FindManager.
+// Errors returned by [FindManager].
 var (
-	ErrNoManager    = errors.New("no stanza of this queue manager")
-	ErrManagerTwice = errors.New("two stanzas of this queue manager")
+	ErrNoManager        = errors.New("no stanza for this queue manager")
+	ErrDuplicateManager = errors.New("multiple stanzas for this queue manager")
 )
 
-// Managers reads the QueueManager stanzas. Names of queue managers differ by
-// case.
+// Managers returns the QueueManager stanzas. Queue manager names are case-sensitive.
 func Managers(f File) []Manager {
 	var managers []Manager
 	for _, stanza := range f.All("QueueManager") {
-		s := &source{stanzas: []Stanza{stanza}, problems: f.within(stanza)}
-		text := func(name string) Setting[string] { return settingOf(s, name, filled) }
+		s := &stanzaSet{stanzas: []Stanza{stanza}, problems: f.problemsIn(stanza)}
+		text := func(name string) Setting[string] { return readSetting(s, name, nonEmpty) }
 		prefix, directory, data := text("Prefix"), text("Directory"), text("DataPath")
 		manager := Manager{
 			Name: text("Name").Value, Prefix: prefix.Value, Directory: directory.Value,
 			DataPath: data.Value, InstallationName: text("InstallationName").Value, Line: stanza.Line,
-			disputed: prefix.State == Unclear || directory.State == Unclear || data.State == Unclear,
+			unclearPath: prefix.State == Unclear || directory.State == Unclear || data.State == Unclear,
 		}
 		if manager.Name == "" {
-			s.tell(stanza.Line, "a queue manager without a name")
+			s.addProblem(stanza.Line, "QueueManager stanza has no Name")
 		}
 		manager.Problems = s.problems
 		managers = append(managers, manager)
@@ -47,8 +47,8 @@ func Managers(f File) []Manager {
 	return managers
 }
 
-// FindManager gives the one queue manager of a name. The error is
-// [ErrNoManager] or [ErrManagerTwice].
+// FindManager returns the only queue manager with the given name. The error wraps
+// [ErrNoManager] or [ErrDuplicateManager].
 func FindManager(f File, name string) (Manager, error) {
 	var found Manager
 	count := 0
@@ -64,21 +64,28 @@ func FindManager(f File, name string) (Manager, error) {
 	case 1:
 		return found, nil
 	}
-	return Manager{}, fmt.Errorf("%s: %w", name, ErrManagerTwice)
+	return Manager{}, fmt.Errorf("%s: %w", name, ErrDuplicateManager)
 }
 
-// DataDir gives the folder of the queue manager's data, in which qm.ini and the
-// error logs are: DataPath, or Prefix/qmgrs/Directory ("QueueManager stanza of
-// the mqs.ini file"). False when the stanza does not say enough, or when an
-// attribute of the path says two things.
+// DataDir returns the directory that holds qm.ini and the error logs: DataPath, or
+// Prefix/qmgrs/Directory ("QueueManager stanza of the mqs.ini file"). It returns false if
+// these attributes are missing or unclear.
 func (m Manager) DataDir() (string, bool) {
 	switch {
-	case m.disputed:
+	case m.unclearPath:
 		return "", false
 	case m.DataPath != "":
-		return trimEnd(m.DataPath), true
+		return trimSeparators(m.DataPath), true
 	case m.Prefix != "" && m.Directory != "":
-		return join(m.Prefix, "qmgrs", m.Directory), true
+		return joinPath(m.Prefix, "qmgrs", m.Directory), true
 	}
 	return "", false
+}
+
+// MangledName returns the likely directory name of a queue manager: a period becomes !
+// and a slash becomes & ("IBM MQ file names"). It is only a guess, because crtmqm appends
+// .000 to .009 if the name is taken. Use it to find a queue manager that mqs.ini does not
+// list, never to decide where to delete; Directory and DataPath are authoritative.
+func MangledName(name string) string {
+	return strings.NewReplacer(".", "!", "/", "&").Replace(name)
 }

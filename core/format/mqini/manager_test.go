@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// mqsIni knows queue managers of two installations.
+// mqsIni lists queue managers of two installations.
 const mqsIni = `#* Module Name: mqs.ini *#
 AllQueueManagers:
    DefaultPrefix=/var/mqm
@@ -58,7 +58,7 @@ func TestManagers(t *testing.T) {
 		t.Error(diff)
 	}
 	if Log(f).Type.Known() {
-		t.Error("the defaults are no queue manager's log")
+		t.Error("Log used the LogDefaults stanza")
 	}
 }
 
@@ -70,19 +70,19 @@ func TestFindManager(t *testing.T) {
 	if _, err := FindManager(f, "a"); !errors.Is(err, ErrNoManager) {
 		t.Error(err)
 	}
-	if _, err := FindManager(f, "B"); !errors.Is(err, ErrManagerTwice) {
+	if _, err := FindManager(f, "B"); !errors.Is(err, ErrDuplicateManager) {
 		t.Error(err)
 	}
 }
 
 func TestDataDir(t *testing.T) {
 	tests := map[string]struct{ text, dir, problems string }{
-		"dspmqinf": {"QueueManager:\n   Name=QM.NAME\n   Prefix=/var/mqm\n   Directory=QM!NAME\n   DataPath=/MQHA/qmgrs/QM!NAME\n", "/MQHA/qmgrs/QM!NAME", ""},
-		"command":  {"addmqinf -s QueueManager -v Name=QM.NAME -v Directory=QM!NAME -v Prefix=/var/mqm\n", "/var/mqm/qmgrs/QM!NAME", ""},
-		"half":     {"QueueManager:\n Name=A\n Prefix=/var/mqm\n", "", ""},
-		"disputed": {"QueueManager:\n Name=A\n Prefix=/x\n Directory=A\n DataPath=/a\n DataPath=/b\n", "", "line 6: DataPath twice in the stanza QueueManager, first in line 5; line 6: DataPath=/b differs from line 5"},
-		"root":     {"QueueManager:\n Name=A\n Prefix=/\n Directory=A\n", "/qmgrs/A", ""},
-		"nameless": {"QueueManager:\n DataPath=/a\n", "/a", "line 1: a queue manager without a name"},
+		"dspmqinf":          {"QueueManager:\n   Name=QM.NAME\n   Prefix=/var/mqm\n   Directory=QM!NAME\n   DataPath=/MQHA/qmgrs/QM!NAME\n", "/MQHA/qmgrs/QM!NAME", ""},
+		"command":           {"addmqinf -s QueueManager -v Name=QM.NAME -v Directory=QM!NAME -v Prefix=/var/mqm\n", "/var/mqm/qmgrs/QM!NAME", ""},
+		"no directory":      {"QueueManager:\n Name=A\n Prefix=/var/mqm\n", "", ""},
+		"conflicting paths": {"QueueManager:\n Name=A\n Prefix=/x\n Directory=A\n DataPath=/a\n DataPath=/b\n", "", "line 6: duplicate DataPath in stanza QueueManager, first on line 5; line 6: DataPath=/b differs from line 5"},
+		"root":              {"QueueManager:\n Name=A\n Prefix=/\n Directory=A\n", "/qmgrs/A", ""},
+		"nameless":          {"QueueManager:\n DataPath=/a\n", "/a", "line 1: QueueManager stanza has no Name"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

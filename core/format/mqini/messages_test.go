@@ -17,20 +17,20 @@ func TestMessageServices(t *testing.T) {
 		t.Errorf("%+v", errorLog)
 	}
 	for _, test := range []struct {
-		service MessageService
-		id, why string
+		service    MessageService
+		id, reason string
 	}{
 		{errorLog, "AMQ7467I", ""},
-		{errorLog, "AMQ7234", "ExcludeMessage names 7234"},
-		{errorLog, "AMQ9002I", "SuppressMessage names 9002"},
-		{json, "AMQ7467I", "DiagnosticMessages: Severities=E,S,T leaves it out"},
-		{json, "AMQ7468", "leaves it out"},
+		{errorLog, "AMQ7234", "ExcludeMessage lists 7234"},
+		{errorLog, "AMQ9002I", "SuppressMessage lists 9002"},
+		{json, "AMQ7467I", "DiagnosticMessages: Severities=E,S,T excludes it"},
+		{json, "AMQ7468", "excludes it"},
 		{json, "AMQ6709E", ""},
-		{json, "S0000001.LOG", "is no message"},
+		{json, "S0000001.LOG", "is not a message ID"},
 	} {
 		why, hides := test.service.Hides(test.id)
-		if hides != (test.why != "") || !strings.Contains(why, test.why) {
-			t.Errorf("%s hides %s: %v, %s; want %s", test.service.Stanza, test.id, hides, why, test.why)
+		if hides != (test.reason != "") || !strings.Contains(why, test.reason) {
+			t.Errorf("%s hides %s: %v, %s; want %s", test.service.Stanza, test.id, hides, why, test.reason)
 		}
 	}
 	files, ok := json.Files("/var/mqm/qmgrs/ORDERS!PROD/", "/var/mqm")
@@ -39,25 +39,25 @@ func TestMessageServices(t *testing.T) {
 	}
 }
 
-func TestMessageServiceShapes(t *testing.T) {
+func TestMessageServiceVariants(t *testing.T) {
 	tests := map[string]struct {
 		text  string
-		hides string // what 7467I is hidden by
-		file  string // the first file, "" for none, "?" for not known
+		hides string // part of the reason why AMQ7467I is hidden
+		file  string // the first file; "" for none, "?" for unknown
 	}{
 		"nothing":          {"Log:\n", "", "/qm/errors/AMQERR01.LOG"},
-		"excluded":         {"QMErrorLog:\n  ExcludeMessage = 7467 , AMQ7468I\n", "ExcludeMessage names 7467", "/qm/errors/AMQERR01.LOG"},
-		"suppressed":       {"QMErrorLog:\n  SuppressMessage=amq7467\n", "SuppressMessage names 7467", "/qm/errors/AMQERR01.LOG"},
-		"named twice":      {"QMErrorLog:\n  ExcludeMessage=7234\n  ExcludeMessage=7467\n", "ExcludeMessage names 7467", "/qm/errors/AMQERR01.LOG"},
-		"unread":           {"QMErrorLog:\n  ExcludeMessage=746*\n", "can't be read", "/qm/errors/AMQERR01.LOG"},
+		"excluded":         {"QMErrorLog:\n  ExcludeMessage = 7467 , AMQ7468I\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"suppressed":       {"QMErrorLog:\n  SuppressMessage=amq7467\n", "SuppressMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"named twice":      {"QMErrorLog:\n  ExcludeMessage=7234\n  ExcludeMessage=7467\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"invalid list":     {"QMErrorLog:\n  ExcludeMessage=746*\n", "is invalid", "/qm/errors/AMQERR01.LOG"},
 		"second":           {"DiagnosticMessages:\n Name=A\n Service=FILE\n Format=JSON\n Severities=all\n FilePrefix=QMLOG\n", "", "/qm/errors/QMLOG01.json"},
-		"from warnings":    {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=W+\n", "leaves it out", "/qm/errors/AMQERR01.LOG"},
+		"from warnings":    {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=W+\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
 		"from information": {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=I+\n", "", "/qm/errors/AMQERR01.LOG"},
 		"words":            {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=Info, Warning\n", "", "/qm/errors/AMQERR01.LOG"},
-		"strange":          {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=loud\n", "leaves it out", "/qm/errors/AMQERR01.LOG"},
+		"unknown severity": {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=loud\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
 		"syslog":           {"DiagnosticMessages:\n Name=A\n Service=Syslog\n Ident=qm\n", "", ""},
-		"system's":         {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_DATA_PATH+/x\n", "", "/mq/x/AMQERR01.LOG"},
-		"insert":           {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_NEW+/x\n", "", "?"},
+		"MQ data path":     {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_DATA_PATH+/x\n", "", "/mq/x/AMQERR01.LOG"},
+		"unknown insert":   {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_NEW+/x\n", "", "?"},
 		"two paths":        {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=/x\n FilePath=/y\n", "", "?"},
 		"no service":       {"DiagnosticMessages:\n Name=A\n", "", "?"},
 	}

@@ -1,105 +1,209 @@
 package mqini
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
 )
 
 var (
-	header = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*)\s*:\s*(.*)$`)
-	key    = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
+	headerPattern = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*)\s*:\s*(.*)$`)
+	namePattern   = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
 )
 
-// Parse reads a configuration file, or what dspmqinf printed. It takes any line
-// end, blanks and tabs anywhere around a part, headers that are indented, and
-// text that is UTF-8, UTF-16 with its mark, or ISO 8859-1. A line whose first
-// character is # or ; is a comment.
+// Parse parses a configuration file or the output of dspmqinf. It accepts any line ending
+// and indentation, in UTF-8, UTF-16 with a byte order mark, or ISO 8859-1. Lines that
+// start with # or ; are comments.
 func Parse(body []byte) File {
 	p := parser{}
-	for i, line := range lines(body) {
-		p.number = i + 1
-		p.line(strings.TrimSpace(line))
+	for i, line := range decodeLines(body) {
+		p.lineNumber = i + 1
+		p.parseLine(strings.TrimSpace(line))
 	}
-	if p.now != nil {
-		p.now.End = p.number
+	if p.current != nil {
+		p.current.End = p.lineNumber
 	}
 	return p.file
 }
 
-// parser goes through the lines of a file.
 type parser struct {
-	file   File
-	now    *Stanza // the open stanza, the last of file.Stanzas
-	number int
+	file       File
+	current    *Stanza // last element of file.Stanzas
+	lineNumber int
 }
 
-func (p *parser) line(text string) {
+func (p *parser) parseLine(text string) {
 	switch {
 	case text == "", text[0] == '#', text[0] == ';':
 		return
-	case strings.ContainsFunc(text, control):
-		p.problem("a control character")
+	case strings.ContainsFunc(text, isControl):
+		p.addProblem("unexpected control character")
 		return
-	case isCommand(text):
-		p.command(text)
+	case isAddmqinf(text):
+		p.parseAddmqinf(text)
 		return
 	}
 	name, value, found := strings.Cut(text, "=")
 	if !found {
-		p.header(text)
+		p.parseHeader(text)
 		return
 	}
-	p.attribute(strings.TrimSpace(name), strings.TrimSpace(value))
+	p.addAttribute(strings.TrimSpace(name), strings.TrimSpace(value))
 }
 
-// header begins a stanza. IBM's own example has a note behind one of the
-// names: the stanza begins all the same, and the note is told.
-func (p *parser) header(text string) {
-	match := header.FindStringSubmatch(text)
+// parseHeader starts a stanza. Text after the name is reported but does not invalidate
+// the stanza, because IBM's own example has such a note.
+func (p *parser) parseHeader(text string) {
+	match := headerPattern.FindStringSubmatch(text)
 	if match == nil {
-		p.problem("neither a stanza nor an attribute")
+		p.addProblem("expected a stanza or attribute")
 		return
 	}
-	p.begin(match[1])
+	p.startStanza(match[1])
 	if match[2] != "" {
-		p.problem("text behind the name of the stanza " + match[1])
+		p.addProblem("unexpected text after stanza name " + match[1])
 	}
 }
 
-func (p *parser) begin(name string) {
-	if p.now != nil {
-		p.now.End = p.number - 1
+func (p *parser) startStanza(name string) {
+	if p.current != nil {
+		p.current.End = p.lineNumber - 1
 	}
-	p.file.Stanzas = append(p.file.Stanzas, Stanza{Name: name, Line: p.number, End: p.number})
-	p.now = &p.file.Stanzas[len(p.file.Stanzas)-1]
+	p.file.Stanzas = append(p.file.Stanzas, Stanza{Name: name, Line: p.lineNumber, End: p.lineNumber})
+	p.current = &p.file.Stanzas[len(p.file.Stanzas)-1]
 }
 
-func (p *parser) attribute(name, value string) {
+func (p *parser) addAttribute(name, value string) {
 	switch {
-	case !key.MatchString(name):
-		p.problem("no attribute's name stands before the =")
+	case !namePattern.MatchString(name):
+		p.addProblem("invalid attribute name")
 		return
-	case p.now == nil:
-		p.problem("the attribute " + name + " stands before the first stanza")
+	case p.current == nil:
+		p.addProblem("attribute " + name + " is outside a stanza")
 		return
 	}
-	if earlier := p.now.All(name); len(earlier) > 0 {
-		p.problem(fmt.Sprintf("%s twice in the stanza %s, first in line %d", name, p.now.Name, earlier[0].Line))
+	if earlier := p.current.All(name); len(earlier) > 0 {
+		p.addProblem(fmt.Sprintf("duplicate %s in stanza %s, first on line %d", name, p.current.Name, earlier[0].Line))
 	}
-	p.now.Attributes = append(p.now.Attributes, Attribute{name, unquoted(value), p.number})
+	p.current.Attributes = append(p.current.Attributes, Attribute{name, unquote(value), p.lineNumber})
 }
 
-func (p *parser) problem(text string) {
-	p.file.Problems = append(p.file.Problems, Problem{p.number, text})
+func (p *parser) addProblem(text string) {
+	p.file.Problems = append(p.file.Problems, Problem{p.lineNumber, text})
 }
 
-// unquoted takes the quotes off that stand around a whole value.
-func unquoted(value string) string {
+// unquote removes quotes that enclose the whole value.
+func unquote(value string) string {
 	if n := len(value); n >= 2 && (value[0] == '"' || value[0] == '\'') && value[n-1] == value[0] && strings.Count(value, value[:1]) == 2 {
 		return value[1 : n-1]
 	}
 	return value
 }
 
-func control(c rune) bool { return c < ' ' && c != '\t' || c == 0x7f }
+func isControl(c rune) bool { return c < ' ' && c != '\t' || c == 0x7f }
+
+// isAddmqinf reports whether a line is the addmqinf command that dspmqinf -o command
+// prints, with or without a path.
+func isAddmqinf(text string) bool {
+	word, _, _ := strings.Cut(text, " ")
+	return word == "addmqinf" || strings.HasSuffix(word, "/addmqinf") || strings.HasSuffix(strings.ToLower(word), `\addmqinf.exe`)
+}
+
+// parseAddmqinf parses "addmqinf -s QueueManager -v Name=Value ..." as the stanza it
+// would add. The command never includes InstallationName ("dspmqinf", parameter -o
+// command).
+func (p *parser) parseAddmqinf(text string) {
+	words, closed := splitWords(text)
+	if !closed {
+		p.addProblem("unterminated quote")
+		return
+	}
+	kind := "QueueManager" // default without -s
+	var values []string
+	for i := 1; i < len(words); i++ {
+		flag := words[i]
+		if i++; (flag != "-s" && flag != "-v") || i == len(words) {
+			p.addProblem("unknown or incomplete addmqinf parameter")
+			return
+		}
+		if flag == "-s" {
+			kind = words[i]
+		} else {
+			values = append(values, words[i])
+		}
+	}
+	if !namePattern.MatchString(kind) {
+		p.addProblem("invalid stanza name after -s")
+		return
+	}
+	p.startStanza(kind)
+	for _, word := range values {
+		name, value, found := strings.Cut(word, "=")
+		if !found {
+			p.addProblem("expected Name=Value after -v")
+			continue
+		}
+		p.addAttribute(strings.TrimSpace(name), strings.TrimSpace(value))
+	}
+}
+
+// splitWords splits a command line into unquoted words and reports whether all quotes are
+// closed. A backslash is an ordinary character, as in Windows paths.
+func splitWords(text string) (words []string, closed bool) {
+	var quote rune
+	var word strings.Builder
+	inWord := false
+	endWord := func() {
+		if inWord {
+			words = append(words, word.String())
+		}
+		word.Reset()
+		inWord = false
+	}
+	for _, c := range text {
+		switch {
+		case quote == 0 && unicode.IsSpace(c):
+			endWord()
+		case quote == 0 && (c == '"' || c == '\''):
+			quote, inWord = c, true
+		case c == quote:
+			quote = 0
+		default:
+			word.WriteRune(c)
+			inWord = true
+		}
+	}
+	endWord()
+	return words, quote == 0
+}
+
+// decodeLines splits a file into UTF-8 lines. A line that is not valid UTF-8 is decoded
+// as ISO 8859-1. A wrong guess is harmless, because MQ names and keywords are ASCII.
+func decodeLines(body []byte) []string {
+	text := strings.TrimPrefix(decodeUTF16(body), "\ufeff")
+	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if !utf8.ValidString(line) {
+			lines[i], _ = charmap.ISO8859_1.NewDecoder().String(line) // every byte is valid
+		}
+	}
+	return lines
+}
+
+// decodeUTF16 converts body to UTF-8 if it has a UTF-16 byte order mark, which Windows
+// editors may write. It ignores a trailing odd byte.
+func decodeUTF16(body []byte) string {
+	if !bytes.HasPrefix(body, []byte("\xff\xfe")) && !bytes.HasPrefix(body, []byte("\xfe\xff")) {
+		return string(body)
+	}
+	decoder := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder()
+	decoded, _ := decoder.Bytes(body[:len(body)&^1]) // invalid input becomes U+FFFD
+	return string(decoded)
+}

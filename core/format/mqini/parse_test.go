@@ -9,9 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// plain shows a file on a few lines: stanzas as Name{Key=Value ...}, problems
-// behind.
-func plain(f File) string {
+// formatFile formats the stanzas as Name{Key=Value|...}, followed by the problems.
+func formatFile(f File) string {
 	var b strings.Builder
 	for _, stanza := range f.Stanzas {
 		fmt.Fprintf(&b, "%d-%d %s{", stanza.Line, stanza.End, stanza.Name)
@@ -29,10 +28,9 @@ func plain(f File) string {
 	return b.String()
 }
 
-// The ragged forms of case 24, and what editors and people make of a file.
 func TestParse(t *testing.T) {
 	tests := map[string]struct{ text, want string }{
-		"case 24":         {"Log:\n   LogType          = REPLICATED\n   LogManagement    = Automatic\n", "1-4 Log{LogType=REPLICATED|LogManagement=Automatic}\n"},
+		"aligned values":  {"Log:\n   LogType          = REPLICATED\n   LogManagement    = Automatic\n", "1-4 Log{LogType=REPLICATED|LogManagement=Automatic}\n"},
 		"ragged":          {"  Log:\nLogType=LINEAR\n\t LogPath =\t/var/mqm/log/QM1/  \n TCP:\n      KeepAlive = Yes\n", "1-3 Log{LogType=LINEAR|LogPath=/var/mqm/log/QM1/}\n4-6 TCP{KeepAlive=Yes}\n"},
 		"line ends":       {"Log:\r\n   LogType=LINEAR\r\nTCP:\rKeepAlive=No", "1-2 Log{LogType=LINEAR}\n3-4 TCP{KeepAlive=No}\n"},
 		"byte order mark": {"\ufeffLog:\n LogType=LINEAR", "1-2 Log{LogType=LINEAR}\n"},
@@ -41,46 +39,46 @@ func TestParse(t *testing.T) {
 		"comments":        {"#* Module Name: qm.ini *#\n; old\n   # LogType=LINEAR\nLog:\n#  LogType=CIRCULAR\n   LogType=LINEAR\n", "4-7 Log{LogType=LINEAR}\n"},
 		"values":          {"XAResourceManager:\n  XAOpenString=DB=a,b c;d\n  XACloseString=\n  Data=\"C:\\My Data\\x\"\n  Module='a'b'", "1-5 XAResourceManager{XAOpenString=DB=a,b c;d|XACloseString=|Data=C:\\My Data\\x|Module='a'b'}\n"},
 		"repeated":        {"ApiExitCommon:\n Name=A\nApiExitCommon:\n Name=B\n", "1-2 ApiExitCommon{Name=A}\n3-5 ApiExitCommon{Name=B}\n"},
-		"note":            {"Channels: 2\n   MaxChannels=20\n", "1-3 Channels{MaxChannels=20}\nline 1: text behind the name of the stanza Channels\n"},
-		"twice":           {"Log:\n LogType=LINEAR\n logtype=CIRCULAR\n", "1-4 Log{LogType=LINEAR|logtype=CIRCULAR}\nline 3: logtype twice in the stanza Log, first in line 2\n"},
-		"lost":            {"A=b\nLog:\n LogType LINEAR\n Log:LogType=X\n =y\n", "2-6 Log{}\nline 1: the attribute A stands before the first stanza\nline 3: neither a stanza nor an attribute\nline 4: no attribute's name stands before the =\nline 5: no attribute's name stands before the =\n"},
-		"colon":           {"Log:\n LogType: LINEAR\n LogPath=/a\n", "1-1 Log{}\n2-4 LogType{LogPath=/a}\nline 2: text behind the name of the stanza LogType\n"},
-		"torn":            {"Log:\n Log\x00\x00\n LogPath=/a", "1-3 Log{LogPath=/a}\nline 2: a control character\n"},
+		"note":            {"Channels: 2\n   MaxChannels=20\n", "1-3 Channels{MaxChannels=20}\nline 1: unexpected text after stanza name Channels\n"},
+		"twice":           {"Log:\n LogType=LINEAR\n logtype=CIRCULAR\n", "1-4 Log{LogType=LINEAR|logtype=CIRCULAR}\nline 3: duplicate logtype in stanza Log, first on line 2\n"},
+		"invalid lines":   {"A=b\nLog:\n LogType LINEAR\n Log:LogType=X\n =y\n", "2-6 Log{}\nline 1: attribute A is outside a stanza\nline 3: expected a stanza or attribute\nline 4: invalid attribute name\nline 5: invalid attribute name\n"},
+		"colon":           {"Log:\n LogType: LINEAR\n LogPath=/a\n", "1-1 Log{}\n2-4 LogType{LogPath=/a}\nline 2: unexpected text after stanza name LogType\n"},
+		"torn":            {"Log:\n Log\x00\x00\n LogPath=/a", "1-3 Log{LogPath=/a}\nline 2: unexpected control character\n"},
 		"nothing":         {"", ""},
 		"command": {"addmqinf -s QueueManager -v Name=QM.NAME -v Directory=QM!NAME -v Prefix=/var/mqm -v DataPath=/MQHA/qmgrs/QM!NAME\n",
 			"1-2 QueueManager{Name=QM.NAME|Directory=QM!NAME|Prefix=/var/mqm|DataPath=/MQHA/qmgrs/QM!NAME}\n"},
-		"command of Windows": {`"C:\MQ\bin\addmqinf.exe" -v Name=A` + "\n" + `C:\MQ\bin\addmqinf.exe -v Name=A -v Prefix="C:\ProgramData\IBM\MQ 9"`,
-			"2-2 QueueManager{Name=A|Prefix=C:\\ProgramData\\IBM\\MQ 9}\nline 1: no attribute's name stands before the =\n"},
+		"Windows command": {`"C:\MQ\bin\addmqinf.exe" -v Name=A` + "\n" + `C:\MQ\bin\addmqinf.exe -v Name=A -v Prefix="C:\ProgramData\IBM\MQ 9"`,
+			"2-2 QueueManager{Name=A|Prefix=C:\\ProgramData\\IBM\\MQ 9}\nline 1: invalid attribute name\n"},
 		"command, bad": {"addmqinf -x\naddmqinf -v 'a\naddmqinf -v Name\naddmqinf -s 'a b' -v Name=x\n",
-			"3-5 QueueManager{}\nline 1: no parameter of addmqinf that is known\nline 2: a quote is not closed\nline 3: -v without an attribute and its value\nline 4: no name of a stanza behind -s\n"},
+			"3-5 QueueManager{}\nline 1: unknown or incomplete addmqinf parameter\nline 2: unterminated quote\nline 3: expected Name=Value after -v\nline 4: invalid stanza name after -s\n"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, plain(Parse([]byte(test.text)))); diff != "" {
+			if diff := cmp.Diff(test.want, formatFile(Parse([]byte(test.text)))); diff != "" {
 				t.Error(diff)
 			}
 		})
 	}
 }
 
-func TestReading(t *testing.T) {
+func TestFileAccessors(t *testing.T) {
 	f := Parse([]byte("Log:\n LogType=LINEAR\nSERVICE:\n Name=A\nService:\n Name=B\n"))
 	if log, ok := f.Get("log"); !ok || log.Line != 1 {
 		t.Errorf("%+v %v", log, ok)
 	} else if value, ok := log.Get("LOGTYPE"); !ok || value != "LINEAR" {
 		t.Errorf("%q %v", value, ok)
 	} else if _, ok := log.Get("LogPath"); ok {
-		t.Error("a path out of nothing")
+		t.Error("Get found the absent attribute LogPath")
 	}
 	if _, ok := f.Get("TCP"); ok || len(f.All("service")) != 2 {
 		t.Errorf("%+v", f)
 	}
 }
 
-// However a file is laid out, it says the same.
-func TestLayouts(t *testing.T) {
+// Blanks, comments and line endings do not change the result.
+func TestParseIgnoresLayout(t *testing.T) {
 	name := rapid.StringMatching(`[A-Z][A-Za-z0-9]{0,9}`)
-	value := rapid.StringMatching(`([!-~äß]([ -~äß]{0,12}[!-~äß])?)?`).Filter(func(v string) bool { return v == unquoted(v) })
+	value := rapid.StringMatching(`([!-~äß]([ -~äß]{0,12}[!-~äß])?)?`).Filter(func(v string) bool { return v == unquote(v) })
 	rapid.Check(t, func(t *rapid.T) {
 		blanks := func() string { return rapid.StringMatching(`[ \t]{0,4}`).Draw(t, "blanks") }
 		end := rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(t, "line end")

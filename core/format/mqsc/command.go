@@ -5,34 +5,32 @@ import (
 	"strings"
 )
 
-// Command is one command: a verb and its parameters, of which the first names
-// the kind of object. DISPLAY CFSTATUS(APPL1) TYPE(BACKUP) has the verb
-// DISPLAY and the parameters CFSTATUS and TYPE. The verb stands as it was
-// written, in capitals; a synonym such as DIS stays one.
+// Command is a verb and its parameters, the first of which is the object type. DISPLAY
+// CFSTATUS(APPL1) TYPE(BACKUP) has the verb DISPLAY and the parameters CFSTATUS and TYPE.
+// The verb is converted to upper case, but synonyms such as DIS are not expanded.
 type Command struct {
 	Verb   string
 	Params []Param
 }
 
-// Param is KEYWORD or KEYWORD(values). Values is nil without brackets, and
-// empty but not nil for KEYWORD( ).
+// Param is KEYWORD or KEYWORD(values). Values is nil without parentheses, and empty but
+// not nil for KEYWORD( ).
 type Param struct {
 	Keyword string
 	Values  []string
 }
 
-// Error says where a text stops being MQSC. Line and Column count from 1, in
-// the physical lines of the text and in characters.
+// Error is a syntax error. Line and Column are 1-based and count physical lines and
+// characters.
 type Error struct {
 	Line, Column int
 	Text         string
 }
 
-// Error gives "line:column: text".
+// Error returns "line:column: text".
 func (e *Error) Error() string { return fmt.Sprintf("%d:%d: %s", e.Line, e.Column, e.Text) }
 
-// Object gives the kind of object, the keyword of the first parameter; empty
-// when there is none.
+// Object returns the object type, which is the first parameter's keyword, or "".
 func (c Command) Object() string {
 	if len(c.Params) == 0 {
 		return ""
@@ -40,8 +38,8 @@ func (c Command) Object() string {
 	return c.Params[0].Keyword
 }
 
-// Name gives the name of the object, the first value of the first parameter;
-// empty when there is none, as in DISPLAY QMGR.
+// Name returns the object name, which is the first parameter's first value. It is empty
+// for commands such as DISPLAY QMGR.
 func (c Command) Name() string {
 	if len(c.Params) == 0 || len(c.Params[0].Values) == 0 {
 		return ""
@@ -49,8 +47,7 @@ func (c Command) Name() string {
 	return c.Params[0].Values[0]
 }
 
-// Get gives the values of the first parameter with a keyword, in any case, and
-// whether there is one.
+// Get returns the values of the first parameter with the given keyword, ignoring case.
 func (c Command) Get(keyword string) ([]string, bool) {
 	for _, param := range c.Params {
 		if strings.EqualFold(param.Keyword, keyword) {
@@ -60,8 +57,7 @@ func (c Command) Get(keyword string) ([]string, bool) {
 	return nil, false
 }
 
-// String prints the command on one line. ParseCommand reads it back as the
-// same command.
+// String formats the command on one line. [ParseCommand] reads it back unchanged.
 func (c Command) String() string {
 	var b strings.Builder
 	b.WriteString(c.Verb)
@@ -71,8 +67,8 @@ func (c Command) String() string {
 	return b.String()
 }
 
-// String prints the parameter. The three parts of a WHERE are apart by blanks,
-// the values of other lists by commas.
+// String formats the parameter. Values are separated by blanks in WHERE and by commas
+// elsewhere.
 func (p Param) String() string {
 	if p.Values == nil {
 		return p.Keyword
@@ -88,11 +84,11 @@ func (p Param) String() string {
 	return p.Keyword + "(" + strings.Join(values, separator) + ")"
 }
 
-// Quote gives a value as a command holds it: as it is when it is a word in
-// capitals, else in quotes, with the quotes in it doubled.
+// Quote formats a value for use in a command. Anything but an upper-case word is quoted,
+// with embedded quotes doubled.
 func Quote(value string) string {
 	for _, c := range value {
-		if !wordChar(c) || 'a' <= c && c <= 'z' {
+		if !isValueChar(c) || 'a' <= c && c <= 'z' {
 			return "'" + strings.ReplaceAll(value, "'", "''") + "'"
 		}
 	}
@@ -102,11 +98,11 @@ func Quote(value string) string {
 	return value
 }
 
-// wordChar tells what may stand outside quotes in a value.
-func wordChar(c rune) bool { return ' ' < c && c <= '~' && !strings.ContainsRune("'\"(),;\\`", c) }
+// isValueChar reports whether c may appear in an unquoted value.
+func isValueChar(c rune) bool { return ' ' < c && c <= '~' && !strings.ContainsRune("'\"(),;\\`", c) }
 
-// capitals folds ASCII letters, as MQSC does outside quotes.
-func capitals(c rune) rune {
+// upperASCII converts ASCII letters to upper case, as MQSC does outside quotes.
+func upperASCII(c rune) rune {
 	if 'a' <= c && c <= 'z' {
 		return c - 'a' + 'A'
 	}

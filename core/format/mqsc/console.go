@@ -6,31 +6,31 @@ import (
 	"unicode/utf8"
 )
 
-// ConsoleLine is a line of a z/OS console or of its log, without what the
-// console put in front of it.
+// ConsoleLine is a line of a z/OS console or console log, split into its prefix fields
+// and text.
 type ConsoleLine struct {
-	Line    int    // in the text, from 1
-	Stamp   string // date and time as printed, "26148 02:00:01.10"; empty: none
-	System  string // the z/OS image; empty: not printed
-	Job     string // STC00123, for one; empty: not printed
-	Text    string // without blanks at its end
-	Further bool   // a further line of the message above
-	Connect string // of a further line: the connect id, with which the first line ends
+	Line                                        int    // from 1
+	Stamp                                       string // date and time as printed, such as "26148 02:00:01.10"; may be empty
+	System                                      string // z/OS image; may be empty
+	Job                                         string // such as STC00123; may be empty
+	Text                                        string // without trailing blanks
+	Further/*rename:Further:Continuation*/ bool // continues the previous message
+	Connect                                     string // connect ID of a continuation line; the message's first line ends with it
 }
 
 var (
-	// hardcopy is the first line of a message in SYSLOG or OPERLOG: a record
-	// type and a request type, routing codes, the system, date and time, the
-	// job, flags (z/OS MVS Planning: Operations, "Format of the hardcopy log").
-	hardcopy = regexp.MustCompile(`^[ ]?[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
+	// hardcopyFirst matches the first line of a message in SYSLOG or OPERLOG: record
+	// type, request type, routing codes, system, date, time, job and flags (z/OS MVS
+	// Planning: Operations, "Format of the hardcopy log").
+	hardcopyFirst = regexp.MustCompile(`^[ ]?[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
 
-	// hardcopyMore is a further line: data or end line of a message of several
-	// lines, with its connect id, or the rest of a line that was too long.
+	// hardcopyMore matches a data or end line of a multiline message, with its connect
+	// ID, or the rest of a wrapped line.
 	hardcopyMore = regexp.MustCompile(`^[ ]?(?:[DELS][A-Z]? +([0-9]{3}) +(?:[0-9A-F]{8})? ?|S[A-Z]? {20,})(.*)$`)
 
-	// terminal is a line as a console or an automation product shows it: a time,
-	// perhaps with a date, and perhaps a job.
-	terminal = regexp.MustCompile(`^[ ]*((?:[0-9]{4}-[0-9]{2}-[0-9]{2}[ T]|[0-9]{5,7} )?[0-9]{2}[.:][0-9]{2}[.:][0-9]{2}(?:\.[0-9]{1,6})?)(?: +((?:STC|JOB|TSU|[SJT])[0-9]{5,7}))? +(\S.*)$`)
+	// terminalLine matches a line as a console or automation product shows it: an
+	// optional date, a time and an optional job.
+	terminalLine = regexp.MustCompile(`^[ ]*((?:[0-9]{4}-[0-9]{2}-[0-9]{2}[ T]|[0-9]{5,7} )?[0-9]{2}[.:][0-9]{2}[.:][0-9]{2}(?:\.[0-9]{1,6})?)(?: +((?:STC|JOB|TSU|[SJT])[0-9]{5,7}))? +(\S.*)$`)
 
 	// jobLogMore is a continuation line in a JES2 job log: the connect ID replaces
 	// the time and job ID. Blanks beyond that margin align the columns of a report.
@@ -40,14 +40,13 @@ var (
 	// name is omitted where SDSF wraps a line.
 	sdsfResponse = regexp.MustCompile(`^ ?RESPONSE=(?:[A-Z0-9@#$][A-Z0-9@#$ ]{7}  )?`)
 
-	// highlighted marks a message that waits for somebody: an asterisk, or the
-	// number of a reply.
-	highlighted = regexp.MustCompile(`^[ ]*(?:[*@][0-9]{0,4}[ ]*)(CSQ|IX[CL]|IE[CFE])`)
+	// actionMarker matches the asterisk or reply number before a message that needs
+	// operator action.
+	actionMarker = regexp.MustCompile(`^[ ]*(?:[*@][0-9]{0,4}[ ]*)(CSQ|IX[CL]|IE[CFE])`)
 )
 
-// ConsoleLines takes a text apart as the lines of a console, of its log, or
-// of a queue manager's own answer; blank lines are left out. A line in no form
-// that is known is its own text.
+// ConsoleLines parses the non-blank lines of a console, a console log or a queue
+// manager's response. A line with no known prefix has only Text set.
 func ConsoleLines(body []byte) []ConsoleLine {
 	var lines []ConsoleLine
 	reader := consoleReader{rest: validText(body)}
@@ -57,26 +56,25 @@ func ConsoleLines(body []byte) []ConsoleLine {
 	return lines
 }
 
-// validText gives a text with what is not UTF-8 replaced.
+// validText converts body to a string, replacing invalid UTF-8.
 func validText(body []byte) string {
-	if utf8.Valid(body) { // many times as fast
+	if utf8.Valid(body) { // much faster than ToValidUTF8
 		return string(body)
 	}
 	return strings.ToValidUTF8(string(body), "\uFFFD")
 }
 
-// consoleReader goes through the lines of a text.
+// consoleReader iterates over console lines.
 type consoleReader struct {
-	rest   string
-	line   int  // the number of the last
-	ended  bool // nothing is behind rest
-	within bool // below a message of the hardcopy log
+	rest       string
+	line       int  // number of the last line read
+	ended      bool // the input is exhausted
+	inHardcopy bool // inside a message of the hardcopy log
 
 	stamped string // text of the last line that had a time stamp
 }
 
-// next reads the next line that is not blank into line, and tells whether there
-// was one.
+// next reads the next non-blank line into line and reports whether there was one.
 func (c *consoleReader) next(line *ConsoleLine) bool {
 	for !c.ended {
 		text, rest, more := strings.Cut(c.rest, "\n")
@@ -88,19 +86,19 @@ func (c *consoleReader) next(line *ConsoleLine) bool {
 		if strings.HasPrefix(trimLeft(text, ' '), "RESPONSE=") {
 			text = sdsfResponse.ReplaceAllString(text, "")
 		}
-		*line = consoleLine(text, c.within)
+		*line = parseConsoleLine(text, c.inHardcopy)
 		if line.Stamp != "" {
 			c.stamped = line.Text
-		} else if c.stamped != "" && !c.within {
+		} else if c.stamped != "" && !c.inHardcopy {
 			c.stripJobLogMargin(line)
 		}
 		if line.Text == "" && line.Stamp == "" {
 			continue
 		}
 		line.Line = c.line
-		c.within = c.within && line.Further || line.System != ""
+		c.inHardcopy = c.inHardcopy && line.Further || line.System != ""
 		if strings.IndexByte(line.Text, '*') >= 0 || strings.IndexByte(line.Text, '@') >= 0 {
-			line.Text = highlighted.ReplaceAllString(line.Text, "$1")
+			line.Text = actionMarker.ReplaceAllString(line.Text, "$1")
 		}
 		return true
 	}
@@ -118,27 +116,26 @@ func (c *consoleReader) stripJobLogMargin(line *ConsoleLine) {
 	}
 }
 
-// consoleLine reads one line. A further line of the hardcopy log counts as one
-// only below a first line: a table has rows that begin likewise.
-func consoleLine(text string, within bool) ConsoleLine {
+// parseConsoleLine parses one line. Hardcopy continuation lines are recognized only
+// inside a hardcopy message, because table rows can look the same.
+func parseConsoleLine(text string, inHardcopy bool) ConsoleLine {
 	if !mayBeStamped(text) {
 		return ConsoleLine{Text: text, Further: !isSystemMessage(text)}
 	}
-	if parts := hardcopy.FindStringSubmatch(text); parts != nil {
+	if parts := hardcopyFirst.FindStringSubmatch(text); parts != nil {
 		return ConsoleLine{System: parts[1], Stamp: parts[2], Job: parts[3], Text: strings.TrimLeft(parts[4], " ")}
 	}
-	if parts := hardcopyMore.FindStringSubmatch(text); parts != nil && within {
+	if parts := hardcopyMore.FindStringSubmatch(text); parts != nil && inHardcopy {
 		return ConsoleLine{Text: strings.TrimRight(parts[2], " "), Further: true, Connect: parts[1]}
 	}
-	if parts := terminal.FindStringSubmatch(text); parts != nil {
+	if parts := terminalLine.FindStringSubmatch(text); parts != nil {
 		return ConsoleLine{Stamp: parts[1], Job: parts[2], Text: parts[3], Further: !isSystemMessage(parts[3])}
 	}
 	return ConsoleLine{Text: text, Further: !isSystemMessage(text)}
 }
 
-// mayBeStamped tells whether a line may have anything of a console in front: a
-// time, or the letters of the log's record types with a blank behind them. Most
-// lines don't, and answers are long.
+// mayBeStamped reports whether a line could start with a time or a hardcopy record type.
+// It avoids running the regular expressions on most lines.
 func mayBeStamped(text string) bool {
 	bare := trimLeft(text, ' ')
 	switch {

@@ -14,11 +14,11 @@ import (
 
 func singleReply(t *testing.T, text string) mqsc.Reply {
 	t.Helper()
-	answered, err := mqsc.ParseReplies([]byte(text))
-	if err != nil || len(answered.Replies) != 1 || answered.Fault() != "" {
-		t.Fatalf("ParseReplies = %+v, %v", answered, err)
+	response, err := mqsc.ParseReplies([]byte(text))
+	if err != nil || len(response.Replies) != 1 || response.Fault() != "" {
+		t.Fatalf("ParseReplies = %+v, %v", response, err)
 	}
-	return answered.Replies[0]
+	return response.Replies[0]
 }
 
 func TestJobLogReports(t *testing.T) {

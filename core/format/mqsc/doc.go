@@ -1,17 +1,16 @@
-// Package mqsc reads MQSC: the commands of a queue manager and its answers.
+// Package mqsc parses MQSC commands and the responses of queue managers.
 //
-// [ParseCommand] reads one command, as a queue manager reads it: lines continued
-// with + or -, comment lines, quoted values, a semicolon or the end of a line as
-// its end. What is not quoted is folded to capitals. An [Error] names the
-// physical line and column. It is strict, because what it reads may be sent: a
-// text that two programs could take for two things is an error.
+// [ParseCommand] parses one command, with + and - continuations, comment lines and quoted
+// values, ending at a semicolon or the end of the line. Unquoted text is converted to
+// upper case. An [Error] gives the physical line and column. Because the command may then
+// be sent, parsing is strict: text that two programs could interpret differently is an
+// error.
 //
-// [Script] reads files of commands, as dmpmqcfg and people write them. It takes
-// what runmqsc takes, gives each command its place, and goes on behind one that
-// it can't read.
+// [Script] parses files of commands, written by dmpmqcfg or by hand. It accepts the same
+// syntax as runmqsc, reports the position of each command and continues after errors.
 //
-// [ParseAnswer] reads an answer in any layout that a queue manager prints: the
-// two columns of runmqsc, one attribute a line, several objects on a line, the
-// z/OS console and the command server (case 84). The language of a message does
-// not matter: ids and names of attributes are the same in all.
+// [ParseResponse] parses a response in any layout: the two columns of runmqsc, one
+// attribute per line, several objects on a line, the z/OS console and the command server.
+// It works in every language, because it relies only on message IDs and attribute names.
+// [ParseReplies] also splits a z/OS response by queue manager.
 package mqsc

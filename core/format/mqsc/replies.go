@@ -6,101 +6,102 @@ import (
 	"strings"
 )
 
-// Reply is what one queue manager of a group answered. A command that was sent
-// on by CMDSCOPE has several.
+// Reply is the response of one queue manager. A command with CMDSCOPE can produce
+// several.
 type Reply struct {
 	Answer
 
-	// QueueManager is named by CSQN121I; empty: the one that was asked, unless
-	// Prefix says otherwise.
+	// QueueManager is the name in CSQN121I. If it is empty, the reply is from the queue
+	// manager that received the command, unless Prefix indicates another.
 	QueueManager string
-	// Prefix is the command prefix in the messages; empty: they have none.
+	// Prefix is the command prefix in the messages, if any.
 	Prefix string
-	// Failed tells that the command ended abnormally there (CSQ9023E), or that the
-	// codes of the set in which the reply came say so.
+	// Failed is set if the command ended abnormally on this queue manager (CSQ9023E) or
+	// its reply set has failure codes.
 	Failed bool
 }
 
-// Answered is an answer of z/OS, taken apart.
-type Answered struct {
-	// Replies are by who gave them, in the order of the answer; no two next to
-	// each other have the same queue manager and prefix.
+// ZOSResponse is a z/OS response, split by queue manager.
+type Answered /*rename:Answered:ZOSResponse*/ struct {
+	// Replies are in response order. Adjacent replies differ in queue manager or prefix.
 	Replies []Reply
-	// Sets are those of the command server; none in an answer of a console.
+	// Sets are the command server's reply sets. Console output has none.
 	Sets []ReplySet
-	// SentTo is how many queue managers a command with CMDSCOPE went to
-	// (CSQN137I, CSQN138I), as far as it was printed; -1: it was not.
+	// SentTo is the number of queue managers that a CMDSCOPE command was sent to
+	// (CSQN137I, CSQN138I), or -1 if it was not printed.
 	SentTo int
-	// Silent are the queue managers that a command could not be sent to, or
-	// that gave an error instead of an answer (CSQN132E, CSQN135E).
-	Silent []string
-	// Failed tells that a command ended abnormally on some queue manager
-	// (CSQ9023E, CSQN123E) or that the command server's codes say so.
+	// Unresponsive lists the queue managers that could not be reached or returned an
+	// error instead of a reply (CSQN132E, CSQN135E).
+	Silent/*rename:Silent:Unresponsive*/ []string
+	// Failed is set if a command ended abnormally on any queue manager (CSQ9023E,
+	// CSQN123E) or a reply set has failure codes.
 	Failed bool
-	// Utility is what CSQUTIL printed around the replies.
+	// Utility describes the CSQUTIL output around the replies.
 	Utility Utility
-	// More tells that the last set says that further ones follow, which are not
-	// there: the answer is not whole.
+	// More is set if the last reply set announces further sets, so the response is
+	// incomplete.
 	More bool
 }
 
-// ReplySet is CSQN205I, with which every set of replies begins.
+// ReplySet holds the values of CSQN205I, which starts every set of replies.
 type ReplySet struct {
-	Count          int // of the replies, with this one
+	Count          int // number of replies, including this one
 	Return, Reason uint32
 }
 
-// Good tells success as CSQUTIL does: nothing returned, and no reason but that
-// more sets follow.
-func (s ReplySet) Good() bool { return s.Return == 0 && (s.Reason == 0 || s.Reason == moreFollows) }
+// Succeeded reports success as CSQUTIL defines it: return code 0, and reason 0 or "more
+// sets follow".
+func (s ReplySet) Succeeded() bool {
+	return s.Return == 0 && (s.Reason == 0 || s.Reason == moreFollows)
+}
 
-// moreFollows is the reason of a set behind which others come ("Interpreting
-// the reply messages from the command server").
+// moreFollows is the reason code of a set that is not the last ("Interpreting the reply
+// messages from the command server").
 const moreFollows = 4
 
 var (
 	replySet = regexp.MustCompile(`COUNT= *([0-9]+), *RETURN=([0-9A-Fa-f]{8}), *REASON=([0-9A-Fa-f]{8})`)
 	sentTo   = regexp.MustCompile(`(?i)SENT TO ([0-9]+)`)
-	// responder is at the end of CSQN121I, and of those that name a queue
-	// manager which did not answer.
+	// responder matches the queue manager name at the end of CSQN121I, CSQN132E and
+	// CSQN135E.
 	responder = regexp.MustCompile(`(?i)(?:FROM|MANAGER|TO) +([A-Z][A-Z0-9]{0,3})\b`)
 )
 
-// ParseReplies reads an answer of z/OS and parts it by who gave it. Connect ids,
-// the marks of a console and what its log puts in front of lines are passed
-// over. The error is that of [ParseAnswer], with the lines of the whole text.
+// ParseReplies parses a z/OS response and splits it by queue manager. It ignores connect
+// IDs, action markers and console log prefixes. Errors are those of [ParseResponse], with
+// line numbers relative to body.
 func ParseReplies(body []byte) (Answered, error) {
-	p := replyParter{answered: Answered{SentTo: -1}}
-	body, p.answered.Utility = unframed(body)
+	p := replySplitter{result: Answered{SentTo: -1}}
+	body, p.result.Utility = stripUtilityOutput(body)
 	lines := consoleReader{rest: validText(body)}
 	for line := (ConsoleLine{}); lines.next(&line); {
-		p.line(line.Text, line.Line)
+		p.addLine(line.Text, line.Line)
 	}
 	err := p.finish()
-	if n := len(p.answered.Sets); n > 0 {
-		p.answered.More = p.answered.Sets[n-1].Reason == moreFollows && p.answered.Sets[n-1].Return == 0
+	if n := len(p.result.Sets); n > 0 {
+		p.result.More = p.result.Sets[n-1].Reason == moreFollows && p.result.Sets[n-1].Return == 0
 	}
-	return p.answered, err
+	return p.result, err
 }
 
-// replyParter collects the lines of one reply after the other.
-type replyParter struct {
-	answered Answered
-	manager  string // named by CSQN121I
-	prefix   string
-	lines    []string
-	first    []int // the numbers of the lines in the whole text
-	err      error
-	failed   bool // the reply that is being read
-	bad      bool // the set says that its command failed
+// replySplitter groups lines into replies.
+type replySplitter struct {
+	result      Answered
+	manager     string // named by CSQN121I
+	prefix      string
+	lines       []string
+	lineNumbers []int // position of each of lines in the input
+	err         error
+	failed      bool // the current reply failed
+	setFailed   bool // the current reply set has failure codes
 
 	attributes attributeStore
 }
 
-func (p *replyParter) line(line string, number int) {
-	from, to, ok := findHeadline(line)
+func (p *replySplitter) addLine(line string, number int) {
+	from, to, ok := findMessageID(line)
 	if !ok {
-		p.keep(line, number)
+		p.appendLine(line, number)
 		return
 	}
 	id, text := line[from:to], line[to:]
@@ -111,44 +112,44 @@ func (p *replyParter) line(line string, number int) {
 	if !showsObject(id) || strings.HasSuffix(trimRight(withoutConnectID(text), ' '), "DETAILS") {
 		line = withoutConnectID(line)
 	}
-	prefix := prefixOf(text)
+	prefix := commandPrefix(text)
 	if prefix != "" && prefix != p.prefix {
-		p.part(p.manager, prefix)
+		p.switchTo(p.manager, prefix)
 	}
-	p.message(id, text, prefix)
-	p.keep(line, number)
+	p.handleMessage(id, text, prefix)
+	p.appendLine(line, number)
 }
 
-// message takes what a message says of who answers, and how it ended.
-func (p *replyParter) message(id, text, prefix string) {
-	switch stem(id) {
+// handleMessage handles the messages that identify the responder or report the outcome.
+func (p *replySplitter) handleMessage(id, text, prefix string) {
+	switch baseID(id) {
 	case "CSQN205":
-		p.part("", "")
-		p.set(text)
+		p.switchTo("", "")
+		p.startSet(text)
 	case "CSQN121":
-		p.part(responderOf(text), prefix)
+		p.switchTo(responderOf(text), prefix)
 	case "CSQN122", "CSQN123":
-		p.part("", prefix)
-		p.answered.Failed = p.answered.Failed || stem(id) == "CSQN123"
+		p.switchTo("", prefix)
+		p.result.Failed = p.result.Failed || baseID(id) == "CSQN123"
 	case "CSQN137", "CSQN138":
 		if parts := sentTo.FindStringSubmatch(text); parts != nil {
-			p.answered.SentTo, _ = strconv.Atoi(parts[1])
+			p.result.SentTo, _ = strconv.Atoi(parts[1])
 		}
 	case "CSQN132", "CSQN135":
 		if name := responderOf(text); name != "" {
-			p.answered.Silent = append(p.answered.Silent, name)
+			p.result.Silent = append(p.result.Silent, name)
 		}
 	case "CSQ9023":
-		p.answered.Failed, p.failed = true, true
+		p.result.Failed, p.failed = true, true
 	}
 }
 
-func (p *replyParter) keep(line string, number int) {
-	p.lines, p.first = append(p.lines, line), append(p.first, number)
+func (p *replySplitter) appendLine(line string, number int) {
+	p.lines, p.lineNumbers = append(p.lines, line), append(p.lineNumbers, number)
 }
 
-// set reads the codes of the command server.
-func (p *replyParter) set(text string) {
+// startSet records the codes in CSQN205I.
+func (p *replySplitter) startSet(text string) {
 	parts := replySet.FindStringSubmatch(text)
 	if parts == nil {
 		return
@@ -157,15 +158,14 @@ func (p *replyParter) set(text string) {
 	code, _ := strconv.ParseUint(parts[2], 16, 32)
 	reason, _ := strconv.ParseUint(parts[3], 16, 32)
 	found := ReplySet{count, uint32(code), uint32(reason)}
-	p.answered.Sets = append(p.answered.Sets, found)
-	p.bad = !found.Good()
-	p.failed = p.failed && len(p.lines) > 0 || p.bad
-	p.answered.Failed = p.answered.Failed || p.bad
+	p.result.Sets = append(p.result.Sets, found)
+	p.setFailed = !found.Succeeded()
+	p.failed = p.failed && len(p.lines) > 0 || p.setFailed
+	p.result.Failed = p.result.Failed || p.setFailed
 }
 
-// part ends the reply that is being read, if the next is of another queue
-// manager.
-func (p *replyParter) part(manager, prefix string) {
+// switchTo ends the current reply if the next lines come from another queue manager.
+func (p *replySplitter) switchTo(manager, prefix string) {
 	if manager == p.manager && (prefix == p.prefix || p.prefix == "") {
 		p.prefix = prefix
 		return
@@ -176,27 +176,28 @@ func (p *replyParter) part(manager, prefix string) {
 	p.manager, p.prefix = manager, prefix
 }
 
-func (p *replyParter) finish() error {
+func (p *replySplitter) finish() error {
 	if len(p.lines) == 0 {
 		return p.err
 	}
-	answer, err := parseLines(p.lines, &p.attributes)
-	if torn, ok := err.(*Error); ok { //nolint:errorlint // nothing else is given
-		err = &Error{p.first[min(torn.Line, len(p.first))-1], torn.Column, torn.Text}
+	response, err := parseLines(p.lines, &p.attributes)
+	if syntaxErr, ok := err.(*Error); ok { //nolint:errorlint // parseLines does not wrap its errors
+		err = &Error{p.lineNumbers[min(syntaxErr.Line, len(p.lineNumbers))-1], syntaxErr.Column, syntaxErr.Text}
 	}
-	p.add(Reply{Answer: answer, QueueManager: p.manager, Prefix: p.prefix, Failed: p.failed})
-	p.failed = p.bad
-	p.lines, p.first = p.lines[:0], p.first[:0]
+	p.add(Reply{Answer: response, QueueManager: p.manager, Prefix: p.prefix, Failed: p.failed})
+	p.failed = p.setFailed
+	p.lines, p.lineNumbers = p.lines[:0], p.lineNumbers[:0]
 	if p.err == nil {
 		p.err = err
 	}
 	return p.err
 }
 
-// add keeps a reply; one of the same queue manager as the last is part of it.
-func (p *replyParter) add(reply Reply) {
-	if n := len(p.answered.Replies); n > 0 {
-		last := &p.answered.Replies[n-1]
+// add appends a reply, merging it with the previous one if both are from the same queue
+// manager.
+func (p *replySplitter) add(reply Reply) {
+	if n := len(p.result.Replies); n > 0 {
+		last := &p.result.Replies[n-1]
 		if last.QueueManager == reply.QueueManager && last.Prefix == reply.Prefix {
 			last.Objects = append(last.Objects, reply.Objects...)
 			last.Messages = append(last.Messages, reply.Messages...)
@@ -204,10 +205,10 @@ func (p *replyParter) add(reply Reply) {
 			return
 		}
 	}
-	p.answered.Replies = append(p.answered.Replies, reply)
+	p.result.Replies = append(p.result.Replies, reply)
 }
 
-// responderOf gives the last queue manager that a CMDSCOPE message names.
+// responderOf returns the last queue manager named in a CMDSCOPE message.
 func responderOf(text string) string {
 	all := responder.FindAllStringSubmatch(withoutConnectID(text), -1)
 	if len(all) == 0 {

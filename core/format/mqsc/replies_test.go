@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// scoped is an answer of the command server to a command with CMDSCOPE(*).
-const scoped = `CSQN205I   COUNT=       3, RETURN=00000000, REASON=00000004
+// scopedResponse is the command server's response to a command with CMDSCOPE(*).
+const scopedResponse = `CSQN205I   COUNT=       3, RETURN=00000000, REASON=00000004
 CSQN137I !QMA1 CSQNDISP 'DISPLAY SMDSCONN' accepted for CMDSCOPE(*), sent to 3
 CSQ9022I !QMA1 CSQNDISP ' DISPLAY SMDSCONN' NORMAL COMPLETION
 CSQN205I   COUNT=       4, RETURN=00000000, REASON=00000004
@@ -33,11 +33,11 @@ CSQN205I   COUNT=       2, RETURN=00000000, REASON=00000000
 CSQN122I !QMA1 CSQNRQST 'DISPLAY SMDSCONN' command for CMDSCOPE(*) normal completion
 `
 
-// shown gives every object with who showed it.
-func shown(answered Answered) []string {
+// formatReplies formats every object with its queue manager and prefix.
+func formatReplies(response Answered) []string {
 	var lines []string
-	for _, reply := range answered.Replies {
-		for _, line := range flat(reply.Answer) {
+	for _, reply := range response.Replies {
+		for _, line := range formatObjects(reply.Answer) {
 			lines = append(lines, fmt.Sprintf("%s/%s: %s", reply.QueueManager, reply.Prefix, line))
 		}
 	}
@@ -49,7 +49,7 @@ func TestParseReplies(t *testing.T) {
 		"QMA1/!QMA1: CSQM201I SMDSCONN=QMA1 CFSTRUCT=APPSTR1 STATUS=OPEN",
 		"QMA2/!QMA2: CSQM201I SMDSCONN=QMA1 CFSTRUCT=APPSTR1 STATUS=ALLOCFAIL",
 	}
-	console := strings.NewReplacer("DETAILS\nSMDSCONN", "DETAILS 284\nSMDSCONN").Replace(scoped)
+	console := strings.NewReplacer("DETAILS\nSMDSCONN", "DETAILS 284\nSMDSCONN").Replace(scopedResponse)
 	log := strings.Builder{}
 	for line := range strings.Lines(console) {
 		switch {
@@ -72,18 +72,18 @@ func TestParseReplies(t *testing.T) {
 		failed bool
 		more   bool
 	}{
-		"command server":     {body: scoped, want: two, sets: 4, sent: 3},
+		"command server":     {body: scopedResponse, want: two, sets: 4, sent: 3},
 		"console":            {body: console, want: two, sets: 4, sent: 3},
 		"console log":        {body: log.String(), want: two, sent: 3},
-		"capitals":           {body: strings.ToUpper(scoped), want: two, sets: 4, sent: 3},
-		"carriage returns":   {body: strings.ReplaceAll(scoped, "\n", "\r\n"), want: two, sets: 4, sent: 3},
-		"a highlighted line": {body: strings.Replace(scoped, "CSQM201I !QMA2", "*CSQM201I !QMA2", 1), want: two, sets: 4, sent: 3},
+		"capitals":           {body: strings.ToUpper(scopedResponse), want: two, sets: 4, sent: 3},
+		"carriage returns":   {body: strings.ReplaceAll(scopedResponse, "\n", "\r\n"), want: two, sets: 4, sent: 3},
+		"a highlighted line": {body: strings.Replace(scopedResponse, "CSQM201I !QMA2", "*CSQM201I !QMA2", 1), want: two, sets: 4, sent: 3},
 		"one queue manager":  {body: bare, want: []string{"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sent: -1},
 		"by prefix alone": {body: bare + strings.ReplaceAll(bare, "M60A", "M60B"), want: []string{
 			"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP", "/M60B: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP",
 		}, sent: -1},
-		"no prefix":        {body: strings.ReplaceAll(bare, "M60A ", ""), want: []string{"/: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sent: -1},
-		"cut behind a set": {body: scoped[:strings.Index(scoped, "CSQN205I   COUNT=       2")], want: two, sets: 3, sent: 3, more: true},
+		"no prefix":             {body: strings.ReplaceAll(bare, "M60A ", ""), want: []string{"/: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sent: -1},
+		"truncated after a set": {body: scopedResponse[:strings.Index(scopedResponse, "CSQN205I   COUNT=       2")], want: two, sets: 3, sent: 3, more: true},
 		"a member that ended": {body: "CSQN205I   COUNT=       2, RETURN=00000000, REASON=00000000\n" +
 			"CSQN132E !QMA1 CSQNRQST CMDSCOPE(QMBK) not allowed, not active, sent to QMBK\n", sets: 1, sent: -1, silent: "QMBK"},
 		"refused": {body: "CSQN205I   COUNT=       4, RETURN=0000000C, REASON=00000008\nCSQM090E +CSQ1 CSQMUQLC FAILURE REASON CODE X'00D44002'\n" +
@@ -96,7 +96,7 @@ func TestParseReplies(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(test.want, shown(got)); diff != "" {
+			if diff := cmp.Diff(test.want, formatReplies(got)); diff != "" {
 				t.Error(diff)
 			}
 			if len(got.Sets) != test.sets || got.SentTo != test.sent || got.Failed != test.failed || got.More != test.more {
@@ -109,31 +109,31 @@ func TestParseReplies(t *testing.T) {
 	}
 }
 
-func TestTornReplies(t *testing.T) {
-	body := strings.Replace(scoped, "STATUS(ALLOCFAIL)", "STATUS(ALLOC", 1)
+func TestTruncatedReplies(t *testing.T) {
+	body := strings.Replace(scopedResponse, "STATUS(ALLOCFAIL)", "STATUS(ALLOC", 1)
 	_, err := ParseReplies([]byte(body))
-	var place *Error
-	if want := strings.Count(body[:strings.Index(body, "STATUS(ALLOC")], "\n") + 1; !errors.As(err, &place) || place.Line != want {
+	var syntaxErr *Error
+	if want := strings.Count(body[:strings.Index(body, "STATUS(ALLOC")], "\n") + 1; !errors.As(err, &syntaxErr) || syntaxErr.Line != want {
 		t.Errorf("%v, want line %d", err, want)
 	}
 }
 
 func FuzzParseReplies(f *testing.F) {
-	for _, seed := range []string{scoped, logReport, consoleAnswer, printed, withControls(printed), "CSQN121I X from \nQUEUE(A", "E 284 0090  SMDS(A\n) B(C)"} {
+	for _, seed := range []string{scopedResponse, logReport, consoleResponse, utilityListing, withControls(utilityListing), "CSQN121I X from \nQUEUE(A", "E 284 0090  SMDS(A\n) B(C)"} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		answered, err := ParseReplies(body)
+		response, err := ParseReplies(body)
 		if lines := strings.Count(string(body), "\n") + 1; err != nil {
-			var place *Error
-			if !errors.As(err, &place) || place.Line < 1 || place.Line > lines {
-				t.Fatalf("error without a place: %v", err)
+			var syntaxErr *Error
+			if !errors.As(err, &syntaxErr) || syntaxErr.Line < 1 || syntaxErr.Line > lines {
+				t.Fatalf("error has no position: %v", err)
 			}
 		}
-		answered.Fault()
-		for i, reply := range answered.Replies {
-			if i > 0 && reply.QueueManager == answered.Replies[i-1].QueueManager && reply.Prefix == answered.Replies[i-1].Prefix {
-				t.Fatalf("replies %d and %d are of one queue manager", i-1, i)
+		response.Fault()
+		for i, reply := range response.Replies {
+			if i > 0 && reply.QueueManager == response.Replies[i-1].QueueManager && reply.Prefix == response.Replies[i-1].Prefix {
+				t.Fatalf("replies %d and %d are from the same queue manager", i-1, i)
 			}
 			for _, message := range reply.Messages {
 				message.Settings()

@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// Setting is a parameter of a DISPLAY LOG, ARCHIVE or SYSTEM report: its initial
-// value, and the one that a SET command gave it, if there is one.
+// Setting is a parameter in a DISPLAY LOG, ARCHIVE or SYSTEM report: its initial value
+// and the value from a SET command, if any.
 type Setting struct {
-	Name         string // in capitals
+	Name         string // upper case
 	Initial, Set string
 	Changed      bool // Set was printed
 }
 
-// Value gives the value that holds.
+// Value returns the effective value.
 func (s Setting) Value() string {
 	if s.Changed {
 		return s.Set
@@ -24,20 +24,19 @@ func (s Setting) Value() string {
 }
 
 var (
-	// settingRow is a name and its values. A value may hold single blanks.
+	// settingRow matches a name and its values. A value may contain single blanks.
 	settingRow = regexp.MustCompile(`^[ \t]*([A-Z][A-Z0-9]{2,11})(?:[ \t]+(\S+(?: \S+)*))?(?:[ \t]{2,}(\S+(?: \S+)*))?[ \t]*$`)
 	setHeading = regexp.MustCompile(`(?i)\bSET[ \t]+VALUE`)
 )
 
-// Settings reads the report below CSQJ322I. In which column a single value
-// stands says whether it is the initial one: a SET value that stands alone is
-// one of which the initial value is blank.
+// Settings parses the CSQJ322I report. If a row has a single value, its column determines
+// whether it is the initial or the SET value.
 func (m Message) Settings() []Setting {
 	var settings []Setting
-	set := -1 // where the second column of values begins
+	setColumn := -1 // offset of the SET value column
 	for _, line := range m.Lines {
 		if at := setHeading.FindStringIndex(line); at != nil {
-			set = at[0]
+			setColumn = at[0]
 			continue
 		}
 		if tableEnd.MatchString(line) {
@@ -51,7 +50,7 @@ func (m Message) Settings() []Setting {
 		switch {
 		case parts[6] >= 0:
 			found.Set, found.Changed = line[parts[6]:parts[7]], true
-		case set >= 0 && parts[4] >= set:
+		case setColumn >= 0 && parts[4] >= setColumn:
 			found.Initial, found.Set, found.Changed = "", found.Initial, true
 		}
 		settings = append(settings, found)
@@ -59,20 +58,20 @@ func (m Message) Settings() []Setting {
 	return settings
 }
 
-// LogStatus is the report below CSQJ370I, as printed; what it lacks is empty.
+// LogStatus is the CSQJ370I report. Values are as printed, and empty if absent.
 type LogStatus struct {
 	Copies     []LogCopy
 	Restarted  string // local date and time
 	RestartRBA string
 	LatestRBA  string
 	Offload    string // AVAILABLE, BUSY, ...
-	ToOffload  string // full logs that are not archived
+	ToOffload  string // number of full logs that are not archived yet
 	Total      string
-	Suspended  bool // logging is suspended, by SUSPEND QMGR LOG
+	Suspended  bool // by SUSPEND QMGR LOG
 }
 
-// LogCopy is one copy of the log that is being written. A copy that is inactive
-// has no data set.
+// LogCopy is one copy of the current active log. DataSet is empty if the copy is
+// inactive.
 type LogCopy struct{ Copy, Full, DataSet string }
 
 var (
@@ -85,14 +84,14 @@ var (
 	logCopyRow    = regexp.MustCompile(`^[ \t]*([12])[ \t]+([0-9]{1,3})\b[ \t]*(.*)$`)
 )
 
-// LogStatus reads the report.
+// LogStatus parses the CSQJ370I report.
 func (m Message) LogStatus() LogStatus {
 	var s LogStatus
 	for _, line := range m.Lines {
 		if parts := restartedAt.FindStringSubmatch(line); parts != nil {
 			s.Restarted, s.RestartRBA = parts[1], parts[2]
 		} else if parts := usingRBA.FindStringSubmatch(line); parts != nil && s.Restarted != "" && s.RestartRBA == "" {
-			s.RestartRBA = parts[1] // of a line that was folded
+			s.RestartRBA = parts[1] // the line was wrapped
 		}
 		if parts := latestRBA.FindStringSubmatch(line); parts != nil {
 			s.LatestRBA = parts[1]
@@ -111,8 +110,8 @@ func (m Message) LogStatus() LogStatus {
 	return s
 }
 
-// logDataSet gives the last word of a row that is a data set's name; newer
-// releases print zHyperWrite and encryption in front of it.
+// logDataSet returns the last word of a row if it is a data set name. Newer releases
+// print zHyperWrite and encryption columns before it.
 func logDataSet(rest string) string {
 	words := strings.Fields(rest)
 	if len(words) == 0 || !strings.Contains(words[len(words)-1], ".") {
@@ -121,13 +120,13 @@ func logDataSet(rest string) string {
 	return words[len(words)-1]
 }
 
-// DataSetUse is a row below CSQI070I: the oldest log that something needs.
+// DataSetUse is the oldest log position and data set that a row of CSQI070I requires.
 type DataSetUse struct {
-	From    string // an RBA, or an LRSN; empty: nothing was printed
+	From    string // an RBA or LRSN; empty if not printed
 	DataSet string
 }
 
-// The rows below CSQI070I ("DISPLAY USAGE", TYPE(DATASET)).
+// Kinds of row in CSQI070I ("DISPLAY USAGE", TYPE(DATASET)).
 const (
 	OldestUnit      = "unit of work"
 	OldestPageSet   = "page set"
@@ -136,32 +135,32 @@ const (
 
 var (
 	oldestRow = []struct {
-		kind string
-		form *regexp.Regexp
+		kind    string
+		pattern *regexp.Regexp
 	}{
 		{OldestUnit, regexp.MustCompile(`(?i)\bOLDEST\b.*\b(UNIT OF WORK|UNIT OF RECOVERY|UOW)\b`)},
 		{OldestPageSet, regexp.MustCompile(`(?i)\bOLDEST\b.*\bPAGE ?SET\b`)},
 		{OldestStructure, regexp.MustCompile(`(?i)\bOLDEST\b.*\bCF\b.*\bSTRUCTURE\b`)},
 	}
-	anyOldest  = regexp.MustCompile(`(?i)(^|[ ,])OLDEST( |$)`)
-	usePlace   = regexp.MustCompile(`\b([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
-	restartRBA = regexp.MustCompile(`=[ \t]*([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
+	anyOldest   = regexp.MustCompile(`(?i)(^|[ ,])OLDEST( |$)`)
+	logPosition = regexp.MustCompile(`\b([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
+	restartRBA  = regexp.MustCompile(`=[ \t]*([0-9A-Fa-f]{16}|[0-9A-Fa-f]{12})\b`)
 )
 
-// Ended tells whether the report below the message goes on to its end line ("End
-// of data set report"): one that does not was cut.
+// Ended reports whether the message's report has its end line, such as "End of data set
+// report". A report without one is truncated.
 func (m Message) Ended() bool { return slices.ContainsFunc(m.Lines, tableEnd.MatchString) }
 
-// DataSetRow is a row below CSQI070I, of one of the three kinds.
+// DataSetRow is a row of CSQI070I. Kind is OldestUnit, OldestPageSet or OldestStructure.
 type DataSetRow struct {
 	Kind string
 	Use  DataSetUse
 }
 
-// DataSetRows reads the report, row by row. A row may be folded: then its place
-// stands in the next line. The wording of the rows is not verified, so that a line
-// which speaks of an oldest log, or has a place in the log, and is of no row that is
-// known is an error: passed over, it would say that nothing is needed.
+// DataSetRows parses the CSQI070I report. The log position of a wrapped row is on the
+// next line. The wording of the rows is unverified, so an unrecognized line that mentions
+// an oldest log or has a log position is an error: skipping it would make that log look
+// unneeded.
 func (m Message) DataSetRows() ([]DataSetRow, error) {
 	var rows []DataSetRow
 	for _, line := range m.Lines {
@@ -170,15 +169,15 @@ func (m Message) DataSetRows() ([]DataSetRow, error) {
 		}
 		rest := line
 		for _, row := range oldestRow {
-			if at := row.form.FindStringIndex(line); at != nil {
+			if at := row.pattern.FindStringIndex(line); at != nil {
 				rows, rest = append(rows, DataSetRow{Kind: row.kind}), line[at[1]:]
 			}
 		}
-		at := usePlace.FindStringIndex(rest)
-		waits := len(rows) > 0 && rows[len(rows)-1].Use.From == ""
+		at := logPosition.FindStringIndex(rest)
+		needsPosition := len(rows) > 0 && rows[len(rows)-1].Use.From == ""
 		switch {
-		case anyOldest.MatchString(rest), at != nil && !waits:
-			return nil, fmt.Errorf("%s has a row that is not known: %q", m.ID, strings.Join(strings.Fields(line), " "))
+		case anyOldest.MatchString(rest), at != nil && !needsPosition:
+			return nil, fmt.Errorf("%s has an unrecognized row: %q", m.ID, strings.Join(strings.Fields(line), " "))
 		case at != nil:
 			rows[len(rows)-1].Use = DataSetUse{From: rest[at[0]:at[1]], DataSet: logDataSet(rest[at[1]:])}
 		}
@@ -186,8 +185,8 @@ func (m Message) DataSetRows() ([]DataSetRow, error) {
 	return rows, nil
 }
 
-// RestartRBA gives the RBA of CSQI024I or CSQI025I, which stands behind an equal
-// sign, perhaps in a line that was folded; empty when there is none.
+// RestartRBA returns the RBA after the equals sign in CSQI024I or CSQI025I, which may be
+// on a wrapped line, or "".
 func (m Message) RestartRBA() string {
 	parts := restartRBA.FindStringSubmatch(m.Text + " " + strings.Join(m.Lines, " "))
 	if parts == nil {

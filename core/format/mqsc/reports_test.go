@@ -29,11 +29,11 @@ CSQ9022I +CSQ1 CSQJC001 ' DISPLAY LOG' NORMAL COMPLETION
 `
 
 func TestSettings(t *testing.T) {
-	answer, err := ParseReplies([]byte(logReport))
-	if err != nil || len(answer.Replies) != 1 {
-		t.Fatalf("%v, %d replies", err, len(answer.Replies))
+	response, err := ParseReplies([]byte(logReport))
+	if err != nil || len(response.Replies) != 1 {
+		t.Fatalf("%v, %d replies", err, len(response.Replies))
 	}
-	message, _ := answer.Replies[0].Message("CSQJ322")
+	message, _ := response.Replies[0].Message("CSQJ322")
 	want := []Setting{
 		{Name: "INBUFF", Initial: "60"}, {Name: "OUTBUFF", Initial: "4000"}, {"MAXARCH", "500", "1000", true},
 		{Name: "COMPLOG", Initial: "NONE"}, {"DEALLCT", "", "9", true},
@@ -42,18 +42,18 @@ func TestSettings(t *testing.T) {
 		t.Error(diff)
 	}
 	if want[2].Value() != "1000" || want[0].Value() != "60" {
-		t.Error("the value that holds is another one")
+		t.Error("Value does not return the effective value")
 	}
 }
 
 func TestLogStatus(t *testing.T) {
-	whole := LogStatus{
+	complete := LogStatus{
 		Copies:    []LogCopy{{"1", "68", "MQM2.LOGCOPY1.DS01"}, {"2", "68", "MQM2.LOGCOPY2.DS01"}},
 		Restarted: "2026-01-10 09:58:41", RestartRBA: "0000000012345000", LatestRBA: "0000000012390ADD",
 		Offload: "AVAILABLE", ToOffload: "0", Total: "8",
 	}
-	other := func(change func(*LogStatus)) LogStatus {
-		s := whole
+	modified := func(change func(*LogStatus)) LogStatus {
+		s := complete
 		change(&s)
 		return s
 	}
@@ -61,33 +61,33 @@ func TestLogStatus(t *testing.T) {
 		body string
 		want LogStatus
 	}{
-		"as in the manual": {logReport, whole},
-		"in capitals":      {strings.ToUpper(logReport), whole},
-		"12 digits": {strings.ReplaceAll(logReport, "RBA=0000", "RBA="), other(func(s *LogStatus) {
+		"as in the manual": {logReport, complete},
+		"in capitals":      {strings.ToUpper(logReport), complete},
+		"12 digits": {strings.ReplaceAll(logReport, "RBA=0000", "RBA="), modified(func(s *LogStatus) {
 			s.RestartRBA, s.LatestRBA = "000012345000", "000012390ADD"
 		})},
-		"folded": {strings.Replace(logReport, " using RBA=", "\nusing RBA=", 1), whole},
-		"a copy inactive": {strings.Replace(logReport, "2     68   MQM2.LOGCOPY2.DS01", "2      0   Inactive", 1), other(func(s *LogStatus) {
+		"wrapped": {strings.Replace(logReport, " using RBA=", "\nusing RBA=", 1), complete},
+		"a copy inactive": {strings.Replace(logReport, "2     68   MQM2.LOGCOPY2.DS01", "2      0   Inactive", 1), modified(func(s *LogStatus) {
 			s.Copies = []LogCopy{{"1", "68", "MQM2.LOGCOPY1.DS01"}, {"2", "0", ""}}
 		})},
-		"more columns": {strings.ReplaceAll(logReport, "68   MQM2", "68   NO          NO        MQM2"), whole},
-		"offloading": {strings.Replace(logReport, "is AVAILABLE", "is BUSY, allocating archive data set", 1), other(func(s *LogStatus) {
+		"more columns": {strings.ReplaceAll(logReport, "68   MQM2", "68   NO          NO        MQM2"), complete},
+		"offloading": {strings.Replace(logReport, "is AVAILABLE", "is BUSY, allocating archive data set", 1), modified(func(s *LogStatus) {
 			s.Offload = "BUSY, ALLOCATING ARCHIVE DATA SET"
 		})},
-		"two words": {strings.Replace(logReport, "is AVAILABLE", "is ALLOCATING ARCHIVE", 1), other(func(s *LogStatus) {
+		"two words": {strings.Replace(logReport, "is AVAILABLE", "is ALLOCATING ARCHIVE", 1), modified(func(s *LogStatus) {
 			s.Offload = "ALLOCATING ARCHIVE"
 		})},
-		"suspended (trap 34)": {strings.Replace(logReport, "Latest RBA", "Logging suspended at 2026-01-10 10:00:00\nLatest RBA", 1), other(func(s *LogStatus) {
+		"logging suspended": {strings.Replace(logReport, "Latest RBA", "Logging suspended at 2026-01-10 10:00:00\nLatest RBA", 1), modified(func(s *LogStatus) {
 			s.Suspended = true
 		})},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			answer, err := ParseReplies([]byte(test.body))
-			if err != nil || len(answer.Replies) != 1 {
-				t.Fatalf("%v, %d replies", err, len(answer.Replies))
+			response, err := ParseReplies([]byte(test.body))
+			if err != nil || len(response.Replies) != 1 {
+				t.Fatalf("%v, %d replies", err, len(response.Replies))
 			}
-			message, _ := answer.Replies[0].Message("CSQJ370")
+			message, _ := response.Replies[0].Message("CSQJ370")
 			if diff := cmp.Diff(test.want, message.LogStatus()); diff != "" {
 				t.Error(diff)
 			}
@@ -109,10 +109,10 @@ func TestDataSetRows(t *testing.T) {
 				OldestPageSet:   {"0000000012000000", "MQM2.LOGCOPY1.DS02"},
 				OldestStructure: {"B7133C7222C5", "MQM2.ARC1.A0000007"},
 			}},
-		"folded, in capitals": {"LOG, OLDEST WITH ACTIVE UNIT OF WORK\n  000012340000  MQM2.LOGCOPY1.DS01\nLOG, OLDEST FOR PAGE SET RECOVERY\nEND OF DATA SET REPORT\n000000000001 X.Y",
+		"wrapped, upper case": {"LOG, OLDEST WITH ACTIVE UNIT OF WORK\n  000012340000  MQM2.LOGCOPY1.DS01\nLOG, OLDEST FOR PAGE SET RECOVERY\nEND OF DATA SET REPORT\n000000000001 X.Y",
 			map[string]DataSetUse{OldestUnit: {"000012340000", "MQM2.LOGCOPY1.DS01"}, OldestPageSet: {}}},
-		"a place that is none": {"Log, oldest for page set recovery  00001200  A.B", map[string]DataSetUse{OldestPageSet: {}}},
-		"nothing":              {"", map[string]DataSetUse{}},
+		"invalid position": {"Log, oldest for page set recovery  00001200  A.B", map[string]DataSetUse{OldestPageSet: {}}},
+		"nothing":          {"", map[string]DataSetUse{}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -5,35 +5,34 @@ import (
 	"unicode/utf8"
 )
 
-// The functions of this file tell what a line is. Answers are long, and nearly all
-// of their lines hold attributes, so that this is done by hand; scan_test.go has
-// the expressions that say the same, and compares.
+// The functions in this file classify lines. They avoid regular expressions because
+// responses are long; scan_test.go compares them with the equivalent expressions.
 
-// longestLead is how many characters may stand in front of a message's identifier:
-// a time, a job, the number of a reply.
-const longestLead = 64
+// maxIDPrefix is the number of characters allowed before a message ID, for a time, job or
+// reply number.
+const maxIDPrefix = 64
 
-// findHeadline finds the identifier of a message, behind a time, a job or a reply
-// number but not behind prose, and gives where it begins and ends.
-func findHeadline(line string) (from, to int, found bool) {
+// findMessageID returns the start and end of the message ID in a line. The ID may follow
+// a time, job or reply number, but not prose.
+func findMessageID(line string) (from, to int, found bool) {
 	for at := 2; at < len(line); at++ {
 		if line[at] != 'Q' {
 			continue
 		}
 		from = at - len("CS")
-		if from > 0 && isWord(line[from-1]) {
+		if from > 0 && isWordByte(line[from-1]) {
 			continue
 		}
 		if to = endOfID(line, from); to > 0 {
-			return from, to, isLead(line[:from])
+			return from, to, canPrecedeID(line[:from])
 		}
 	}
 	return 0, 0, false
 }
 
-// endOfID gives where the identifier of a message ends that begins at a place; 0
-// when none does: AMQ8409 or AMQ8409I, CSQM201I. Behind it stands a colon, a blank
-// or nothing.
+// endOfID returns the end of the message ID that starts at from, or 0 if there is none.
+// An ID looks like AMQ8409, AMQ8409I or CSQM201I and is followed by a colon, a blank or
+// the end of the line.
 func endOfID(line string, from int) int {
 	text := line[from:]
 	if len(text) < len("AMQ8409") {
@@ -43,10 +42,10 @@ func endOfID(line string, from int) int {
 	switch {
 	case text[:3] == "AMQ" && areDigits(text[3:7]):
 		end = 7
-		if len(text) > end && isCapital(text[end]) && isIDEnd(text, end+1) {
+		if len(text) > end && isUpper(text[end]) && isIDEnd(text, end+1) {
 			end++
 		}
-	case text[:3] == "CSQ" && len(text) >= len("CSQM201I") && isName(text[3]) && areDigits(text[4:7]) && isCapital(text[7]):
+	case text[:3] == "CSQ" && len(text) >= len("CSQM201I") && isUpperOrDigit(text[3]) && areDigits(text[4:7]) && isUpper(text[7]):
 		end = 8
 	default:
 		return 0
@@ -61,12 +60,11 @@ func isIDEnd(text string, at int) bool {
 	return at == len(text) || text[at] == ':' || isBlank(text[at])
 }
 
-// isLead tells whether a text may stand in front of an identifier.
-func isLead(text string) bool {
-	return !hasProse(text) && (len(text) <= longestLead || utf8.RuneCountInString(text) <= longestLead)
+func canPrecedeID(text string) bool {
+	return !hasProse(text) && (len(text) <= maxIDPrefix || utf8.RuneCountInString(text) <= maxIDPrefix)
 }
 
-// hasProse tells whether a text has small letters, brackets or quotes.
+// hasProse reports whether text has lower-case letters, parentheses or quotes.
 func hasProse(text string) bool {
 	for i := range len(text) {
 		switch c := text[i]; {
@@ -77,8 +75,8 @@ func hasProse(text string) bool {
 	return false
 }
 
-// showsObject tells the messages that show objects. On z/OS those are CSQM2nnI and
-// CSQM4nnI; others, CSQE241I for one, hold attributes in prose.
+// showsObject reports whether a message introduces an object. On z/OS only CSQM2nnI and
+// CSQM4nnI do; others, such as CSQE241I, mention attributes in prose.
 func showsObject(id string) bool {
 	switch {
 	case strings.HasPrefix(id, "AMQ"):
@@ -89,29 +87,27 @@ func showsObject(id string) bool {
 	return false
 }
 
-// repeatsCommand tells the messages below which the queue manager repeats the
-// command that it could not read, or says how it should be: no attributes, though
-// they look so.
+// repeatsCommand reports whether a message is followed by the invalid command or its
+// correct syntax, either of which looks like attributes.
 func repeatsCommand(id string) bool {
 	return strings.HasPrefix(id, "AMQ8405") || strings.HasPrefix(id, "AMQ8406") || strings.HasPrefix(id, "AMQ8427")
 }
 
-// isSystemMessage tells whether a line begins with the identifier of any message of
-// z/OS: three or four letters, one or two letters or digits, three or four digits,
-// a letter.
+// isSystemMessage reports whether a line starts with any z/OS message ID: three or four
+// letters, one or two letters or digits, three or four digits, and a letter.
 func isSystemMessage(line string) bool {
 	text := trimLeft(line, ' ')
 	if text != "" && (text[0] == '*' || text[0] == '@') {
 		text = text[1:]
 	}
 	letters, last := 0, -1
-	for letters < len(text) && isCapital(text[letters]) {
+	for letters < len(text) && isUpper(text[letters]) {
 		letters++
 	}
-	for last+1 < len(text) && isName(text[last+1]) {
+	for last+1 < len(text) && isUpperOrDigit(text[last+1]) {
 		last++
 	}
-	if letters < 3 || last < 0 || !isCapital(text[last]) || last+1 < len(text) && isWord(text[last+1]) {
+	if letters < 3 || last < 0 || !isUpper(text[last]) || last+1 < len(text) && isWordByte(text[last+1]) {
 		return false
 	}
 	for first := 3; first <= min(letters, 4); first++ {
@@ -124,8 +120,8 @@ func isSystemMessage(line string) bool {
 	return false
 }
 
-// withoutConnectID cuts the connect id off the end of a message's first line: blanks
-// and three digits. It is never a value (trap 31).
+// withoutConnectID removes the connect ID (blanks and three digits) from the end of a
+// message's first line, so that it is not mistaken for a value.
 func withoutConnectID(text string) string {
 	end := len(text) - len("284")
 	if end < 1 || text[end-1] != ' ' || !areDigits(text[end:]) {
@@ -134,29 +130,29 @@ func withoutConnectID(text string) string {
 	return trimRight(text[:end], ' ')
 }
 
-// prefixOf gives the command prefix with which a message's text begins; empty
-// when it begins with a csect or with words. A prefix has at most eight characters,
-// of which the first may be any sign.
-func prefixOf(text string) string {
+// commandPrefix returns the command prefix at the start of a message's text, or "" if the
+// text starts with a CSECT name or prose. A prefix has at most eight characters, and the
+// first may be any punctuation.
+func commandPrefix(text string) string {
 	end := 0
 	for end < len(text) && text[end] != ' ' {
 		end++
 	}
 	word := text[:end]
-	if word == "" || len(word) > 8 || len(word) == 8 && !isSign(word[0]) {
+	if word == "" || len(word) > 8 || len(word) == 8 && !isPunct(word[0]) {
 		return ""
 	}
 	for i := range len(word) {
 		c := word[i]
-		fits := isName(c) || '!' <= c && c <= '/' || ':' <= c && c <= '@' || i == 0 && isSign(c)
-		if !fits || c == '=' || c == '\'' || c == '(' || c == ')' {
+		valid := isUpperOrDigit(c) || '!' <= c && c <= '/' || ':' <= c && c <= '@' || i == 0 && isPunct(c)
+		if !valid || c == '=' || c == '\'' || c == '(' || c == ')' {
 			return ""
 		}
 	}
 	return word
 }
 
-// isEndDetails tells the line END CFSTATUS DETAILS, which closes an object on z/OS.
+// isEndDetails reports whether a line ends an object on z/OS, like END CFSTATUS DETAILS.
 func isEndDetails(line string) bool {
 	text := trimSpaceRight(line)
 	if !strings.HasSuffix(text, "DETAILS") {
@@ -168,7 +164,7 @@ func isEndDetails(line string) bool {
 			return false
 		}
 		at += next
-		if (at == 0 || !isWord(text[at-1])) && !hasProse(text[:at]) && arePlain(text[at+len("END "):]) {
+		if (at == 0 || !isWordByte(text[at-1])) && !hasProse(text[:at]) && isUpperText(text[at+len("END "):]) {
 			return true
 		}
 	}
@@ -181,17 +177,16 @@ func trimSpaceRight(text string) string {
 	return text
 }
 
-// isSign tells a character of ASCII that is printed and is no letter, digit or
-// blank.
-func isSign(c byte) bool {
+// isPunct reports whether c is printable ASCII other than a letter, digit or blank.
+func isPunct(c byte) bool {
 	return '!' <= c && c <= '/' || ':' <= c && c <= '@' || '[' <= c && c <= '`' || '{' <= c && c <= '~'
 }
 
-func isDigit(c byte) bool   { return '0' <= c && c <= '9' }
-func isCapital(c byte) bool { return 'A' <= c && c <= 'Z' }
-func isName(c byte) bool    { return isCapital(c) || isDigit(c) }
-func isWord(c byte) bool    { return isName(c) || 'a' <= c && c <= 'z' || c == '_' }
-func isBlank(c byte) bool   { return c == ' ' || c == '\t' }
+func isDigit(c byte) bool        { return '0' <= c && c <= '9' }
+func isUpper(c byte) bool        { return 'A' <= c && c <= 'Z' }
+func isUpperOrDigit(c byte) bool { return isUpper(c) || isDigit(c) }
+func isWordByte(c byte) bool     { return isUpperOrDigit(c) || 'a' <= c && c <= 'z' || c == '_' }
+func isBlank(c byte) bool        { return c == ' ' || c == '\t' }
 
 func areDigits(text string) bool {
 	for i := range len(text) {
@@ -202,18 +197,18 @@ func areDigits(text string) bool {
 	return true
 }
 
-// arePlain tells whether all characters are capitals, digits or blanks.
-func arePlain(text string) bool {
+// isUpperText reports whether text has only upper-case letters, digits and blanks.
+func isUpperText(text string) bool {
 	for i := range len(text) {
-		if !isName(text[i]) && text[i] != ' ' {
+		if !isUpperOrDigit(text[i]) && text[i] != ' ' {
 			return false
 		}
 	}
 	return true
 }
 
-// The next three cut one character off an end of a text, or blanks and tabulators
-// off both; strings.Trim makes a set of them first, every time.
+// The trim functions below are faster than strings.Trim, which builds a character set on
+// every call.
 
 func trimLeft(text string, c byte) string {
 	for text != "" && text[0] == c {

@@ -8,68 +8,68 @@ import (
 	"pgregory.net/rapid"
 )
 
-// What the functions of scan.go are to find, as expressions.
+// The regular expressions that the functions in scan.go implement.
 var (
-	headlineForm      = regexp.MustCompile(`^[^a-z()'"]{0,64}?\b(AMQ[0-9]{4}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z])(?::|[ \t]|$)`)
-	showsObjectForm   = regexp.MustCompile(`^(AMQ[0-9]{4}I?|CSQM[24][0-9]{2}I)$`)
-	commandTextForm   = regexp.MustCompile(`^AMQ84(05|06|27)`)
-	systemMessageForm = regexp.MustCompile(`^[ ]*[*@]?[A-Z]{3,4}[A-Z0-9]{1,2}[0-9]{3,4}[A-Z]\b`)
-	connectIDForm     = regexp.MustCompile(` +[0-9]{3}$`)
-	endDetailsForm    = regexp.MustCompile(`^[^a-z()'"]*\bEND [A-Z0-9 ]*DETAILS[ \t\f\r]*$`)
-	prefixForm        = regexp.MustCompile("^([!-/:-@\\[-`{-~]?[A-Z0-9@#$!-/:-@]{0,7})(?: |$)")
-	csectForm         = regexp.MustCompile(`^CSQ[A-Z0-9]{5}$`)
+	messageIDPattern     = regexp.MustCompile(`^[^a-z()'"]{0,64}?\b(AMQ[0-9]{4}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z])(?::|[ \t]|$)`)
+	showsObjectPattern   = regexp.MustCompile(`^(AMQ[0-9]{4}I?|CSQM[24][0-9]{2}I)$`)
+	commandTextPattern   = regexp.MustCompile(`^AMQ84(05|06|27)`)
+	systemMessagePattern = regexp.MustCompile(`^[ ]*[*@]?[A-Z]{3,4}[A-Z0-9]{1,2}[0-9]{3,4}[A-Z]\b`)
+	connectIDPattern     = regexp.MustCompile(` +[0-9]{3}$`)
+	endDetailsPattern    = regexp.MustCompile(`^[^a-z()'"]*\bEND [A-Z0-9 ]*DETAILS[ \t\f\r]*$`)
+	prefixPattern        = regexp.MustCompile("^([!-/:-@\\[-`{-~]?[A-Z0-9@#$!-/:-@]{0,7})(?: |$)")
+	csectPattern         = regexp.MustCompile(`^CSQ[A-Z0-9]{5}$`)
 )
 
-func prefixByForm(text string) string {
-	parts := prefixForm.FindStringSubmatch(text)
-	if parts == nil || csectForm.MatchString(parts[1]) || strings.ContainsAny(parts[1], "='()") {
+func prefixByPattern(text string) string {
+	parts := prefixPattern.FindStringSubmatch(text)
+	if parts == nil || csectPattern.MatchString(parts[1]) || strings.ContainsAny(parts[1], "='()") {
 		return ""
 	}
 	return parts[1]
 }
 
-// sameScan compares the functions with the expressions.
-func sameScan(t interface {
+// checkAgainstPatterns compares each function with its regular expression.
+func checkAgainstPatterns(t interface {
 	Helper()
 	Errorf(format string, args ...any)
 }, line string,
 ) {
 	t.Helper()
-	from, to, ok := findHeadline(line)
-	match := headlineForm.FindStringSubmatchIndex(line)
+	from, to, ok := findMessageID(line)
+	match := messageIDPattern.FindStringSubmatchIndex(line)
 	if ok != (match != nil) || ok && (match[2] != from || match[3] != to) {
-		t.Errorf("headline of %q: got %d to %d, %t; want %v", line, from, to, ok, match)
+		t.Errorf("message ID in %q: got %d to %d, %t; want %v", line, from, to, ok, match)
 	}
 	if match != nil {
 		id := line[match[2]:match[3]]
-		if got, want := showsObject(id), showsObjectForm.MatchString(id); got != want {
+		if got, want := showsObject(id), showsObjectPattern.MatchString(id); got != want {
 			t.Errorf("%s shows an object: got %t, want %t", id, got, want)
 		}
-		if got, want := repeatsCommand(id), commandTextForm.MatchString(id); got != want {
+		if got, want := repeatsCommand(id), commandTextPattern.MatchString(id); got != want {
 			t.Errorf("%s repeats a command: got %t, want %t", id, got, want)
 		}
 	}
-	if got, want := isSystemMessage(line), systemMessageForm.MatchString(line); got != want {
+	if got, want := isSystemMessage(line), systemMessagePattern.MatchString(line); got != want {
 		t.Errorf("%q is a message: got %t, want %t", line, got, want)
 	}
-	if got, want := withoutConnectID(line), connectIDForm.ReplaceAllString(line, ""); got != want {
+	if got, want := withoutConnectID(line), connectIDPattern.ReplaceAllString(line, ""); got != want {
 		t.Errorf("%q without connect id: got %q, want %q", line, got, want)
 	}
-	if got, want := isEndDetails(line), endDetailsForm.MatchString(line); got != want {
+	if got, want := isEndDetails(line), endDetailsPattern.MatchString(line); got != want {
 		t.Errorf("%q ends an object: got %t, want %t", line, got, want)
 	}
-	if got, want := prefixOf(line), prefixByForm(line); got != want {
+	if got, want := commandPrefix(line), prefixByPattern(line); got != want {
 		t.Errorf("prefix of %q: got %q, want %q", line, got, want)
 	}
-	if isEcho(line) != echo.MatchString(line) {
+	if isEcho(line) != echoedCommand.MatchString(line) {
 		t.Errorf("echo of %q: got %t", line, isEcho(line))
 	}
-	if console.FindString(line) != "" && !mayHaveStamp(line) {
+	if consolePrefix.FindString(line) != "" && !mayHaveConsolePrefix(line) {
 		t.Errorf("%q has a stamp", line)
 	}
 }
 
-var scanned = []string{
+var sampleLines = []string{
 	"", " ", "CSQM201I !QMA1 CSQMDRTC DIS SMDSCONN DETAILS 284", "AMQ8409I: Display Queue details.", "AMQ8409", "AMQ8405I: Syntax error", "AMQ84091",
 	"END SMDSCONN DETAILS", "END DETAILS  ", "END CFSTATUS DETAILS\v", "BEND A DETAILS", "END END A DETAILS", " 14.02.01 STC00123  CSQY000I +CSQ1 text", "(CSQM201I", "xCSQM201I CSQM201I",
 	"IXC360I 284", "*IXC585E STRUCTURE", "ABCD12345A", "ABCDE12345A", "ABC1123A", "ABC1123AB", "ABCD1A1234Z",
@@ -78,29 +78,29 @@ var scanned = []string{
 }
 
 func TestScan(t *testing.T) {
-	for _, line := range scanned {
-		sameScan(t, line)
+	for _, line := range sampleLines {
+		checkAgainstPatterns(t, line)
 	}
-	for _, text := range []string{runmqscAnswer, consoleAnswer, scoped, logReport, printed} {
+	for _, text := range []string{runmqscResponse, consoleResponse, scopedResponse, logReport, utilityListing} {
 		for line := range strings.SplitSeq(text, "\n") {
-			sameScan(t, line)
+			checkAgainstPatterns(t, line)
 		}
 	}
 	part := rapid.SampledFrom([]string{
 		"CSQ", "AMQ", "M", "2", "201", "8409", "84", "05", "I", "E", ":", " ", "  ", "\t", "(", ")", "a", "É", "_", "END ", "DETAILS", "DIS", "284", "!", "@", "#", "=", "*", "QM", "IXC", "12.00.01", "\r", "\v", "-",
 	})
 	rapid.Check(t, func(t *rapid.T) {
-		sameScan(t, strings.Join(rapid.SliceOfN(part, 0, 12).Draw(t, "parts"), ""))
+		checkAgainstPatterns(t, strings.Join(rapid.SliceOfN(part, 0, 12).Draw(t, "parts"), ""))
 	})
 }
 
 func FuzzScan(f *testing.F) {
-	for _, line := range scanned {
+	for _, line := range sampleLines {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {
 		if !strings.Contains(line, "\n") {
-			sameScan(t, strings.ToValidUTF8(line, "\uFFFD"))
+			checkAgainstPatterns(t, strings.ToValidUTF8(line, "\uFFFD"))
 		}
 	})
 }

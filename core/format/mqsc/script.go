@@ -4,41 +4,40 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
 )
 
-// Statement is one command of a script and where it stands: the line and column
-// of its verb and the line of its end, from 1.
+// Statement is a command in a script. Line and Column are the position of its verb and
+// Last is its last line, all from 1.
 type Statement struct {
 	Command
 	Line, Column, Last int
 }
 
-// BehindEnd is the text of the [*Error] for a command that stands behind the end
-// of a script.
-const BehindEnd = "a command behind the END of the script"
+// CommandAfterEnd is the text of the [*Error] for a command that follows END.
+const BehindEnd = /*rename:BehindEnd:CommandAfterEnd*/ "unexpected command after END"
 
-// scriptEnds are the commands by which runmqsc is left. END is documented; the
-// others are taken too.
-var scriptEnds = []string{"END", "EXIT", "QUIT"}
+// exitCommands end runmqsc. Only END is documented.
+var exitCommands = []string{"END", "EXIT", "QUIT"}
 
-// notMQSC are control commands that dmpmqcfg writes in place of MQSC, when it
-// is asked for them with -o.
-var notMQSC = []string{"SETMQAUT", "GRTMQMAUT"}
+// controlCommands are written by dmpmqcfg instead of MQSC with some -o options.
+var controlCommands = []string{"SETMQAUT", "GRTMQMAUT"}
 
-// Script reads a file of commands, as a simulated queue manager loads one: what dmpmqcfg wrote, in any of its MQSC
-// forms, or an input file of runmqsc. A command that can't be read is yielded
-// as an [*Error], with a statement that only says where it was, and the reading
-// goes on behind it. END, which is not yielded, ends the script; a command
-// behind it is one more error and the last.
+// Script iterates over the commands in dmpmqcfg output or a runmqsc input file. An
+// invalid command yields an [*Error] and a Statement with only its position, and
+// iteration continues. END is not yielded and ends the script; a command after it yields
+// a final error.
 //
-// The text may be UTF-8, with a byte order mark or none, or Windows-1252, of
-// which ISO 8859-1 is a part, line by line. A keyword that comes twice in a
-// command is an error ("Repeated parameters are not allowed"). Whether a verb
-// exists, a script's reader does not know.
+// Each line may be UTF-8 or Windows-1252 (a superset of ISO 8859-1), and the file may
+// start with a byte order mark. A duplicate keyword is an error ("Repeated parameters are
+// not allowed"). Verbs are not validated.
 func Script(body []byte) iter.Seq2[Statement, error] {
 	return func(yield func(Statement, error) bool) {
 		ended := false
-		for _, line := range fold(scriptText(body), true) {
+		for _, line := range joinLines(decodeScript(body), true) {
 			if !line.statements(&ended, yield) {
 				return
 			}
@@ -46,35 +45,34 @@ func Script(body []byte) iter.Seq2[Statement, error] {
 	}
 }
 
-// statements yields the commands of one logical line, and tells whether to go
-// on.
-func (l logical) statements(ended *bool, yield func(Statement, error) bool) bool {
-	r := &reader{logical: l, script: true}
+// statements yields the commands in a logical line and reports whether to continue.
+func (l logicalLine) statements(ended *bool, yield func(Statement, error) bool) bool {
+	r := &commandParser{logicalLine: l, script: true}
 	for r.next() || l.err != nil {
-		start := r.i
-		statement := r.statement(start)
+		start := r.pos
+		statement := r.statementAt(start)
 		command, err := r.command()
-		var place *Error
+		var syntaxErr *Error
 		switch {
 		case *ended:
-			r.i = start
+			r.pos = start
 			yield(statement, r.fail(BehindEnd))
 			return false
 		case l.err != nil:
 			return yield(statement, l.err)
-		case slices.Contains(notMQSC, r.verb(start)):
-			r.i = start
-			place = r.fail(r.verb(start) + " is a control command and no MQSC: dmpmqcfg was asked for it with -o")
-		case errors.As(err, &place):
-		case slices.Contains(scriptEnds, command.Verb) && len(command.Params) == 0:
+		case slices.Contains(controlCommands, r.verbAt(start)):
+			r.pos = start
+			syntaxErr = r.fail(r.verbAt(start) + " is a control command, not MQSC; check the -o option of dmpmqcfg")
+		case errors.As(err, &syntaxErr):
+		case slices.Contains(exitCommands, command.Verb) && len(command.Params) == 0:
 			*ended = true
 			continue
 		default:
-			place = r.repeated(command, start)
+			syntaxErr = r.checkDuplicates(command, start)
 		}
-		if place != nil {
-			r.skip(start)
-			if !yield(statement, place) {
+		if syntaxErr != nil {
+			r.skipCommand(start)
+			if !yield(statement, syntaxErr) {
 				return false
 			}
 			continue
@@ -87,9 +85,8 @@ func (l logical) statements(ended *bool, yield func(Statement, error) bool) bool
 	return true
 }
 
-// statement gives a statement that says where one begins that starts at a
-// character.
-func (r *reader) statement(start int) Statement {
+// statementAt returns an empty statement positioned at start.
+func (r *commandParser) statementAt(start int) Statement {
 	at := r.end
 	if start < len(r.at) {
 		at = r.at[start]
@@ -97,11 +94,11 @@ func (r *reader) statement(start int) Statement {
 	return Statement{Line: at.line, Column: at.column, Last: r.end.line}
 }
 
-// verb gives the word at a character, in capitals.
-func (r *reader) verb(start int) string {
-	here := r.i
-	defer func() { r.i = here }()
-	r.i = start
+// verbAt returns the upper-case word at start without moving the parser.
+func (r *commandParser) verbAt(start int) string {
+	saved := r.pos
+	defer func() { r.pos = saved }()
+	r.pos = start
 	word, err := r.keyword()
 	if err != nil {
 		return ""
@@ -109,24 +106,41 @@ func (r *reader) verb(start int) string {
 	return word
 }
 
-// repeated gives the error for a keyword that comes twice.
-func (r *reader) repeated(command Command, start int) *Error {
+// checkDuplicates returns an error if a keyword is repeated.
+func (r *commandParser) checkDuplicates(command Command, start int) *Error {
 	seen := map[string]bool{}
 	for _, param := range command.Params {
 		if seen[param.Keyword] {
-			r.i = start
-			return r.fail("the keyword " + param.Keyword + " twice in one command")
+			r.pos = start
+			return r.fail("duplicate keyword " + param.Keyword)
 		}
 		seen[param.Keyword] = true
 	}
 	return nil
 }
 
-// skip passes a command that can't be read, up to the semicolon that ends it or
-// the end of the line. A string that is not closed reaches to there.
-func (r *reader) skip(start int) {
+// skipCommand skips an invalid command, up to the next unquoted semicolon or the end of
+// the line.
+func (r *commandParser) skipCommand(start int) {
 	quoted := false
-	for r.i = start; r.i < len(r.text) && (quoted || r.text[r.i] != ';'); r.i++ {
-		quoted = quoted != (r.text[r.i] == '\'')
+	for r.pos = start; r.pos < len(r.text) && (quoted || r.text[r.pos] != ';'); r.pos++ {
+		quoted = quoted != (r.text[r.pos] == '\'')
 	}
+}
+
+// decodeScript converts a script to UTF-8, decoding invalid lines as Windows-1252. It
+// removes the byte order mark and trailing Ctrl-Z that Windows editors write.
+func decodeScript(body []byte) string {
+	text := strings.TrimPrefix(string(body), "\ufeff")
+	text = strings.TrimSuffix(text, "\x1a")
+	if utf8.ValidString(text) {
+		return text
+	}
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		if !utf8.ValidString(line) {
+			lines[i], _ = charmap.Windows1252.NewDecoder().String(line) // undefined bytes become U+FFFD
+		}
+	}
+	return strings.Join(lines, "\n")
 }

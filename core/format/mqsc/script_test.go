@@ -12,8 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// placed shows what a script gave: line-last: command, or the error.
-func placed(body []byte) []string {
+// formatScript formats each statement as "first-last: command" or "first-last: ! error".
+func formatScript(body []byte) []string {
 	var lines []string
 	for statement, err := range Script(body) {
 		if err != nil {
@@ -25,7 +25,7 @@ func placed(body []byte) []string {
 	return lines
 }
 
-// The files are laid out as dmpmqcfg and people write them.
+// The files imitate dmpmqcfg output and handwritten scripts.
 func TestScriptFiles(t *testing.T) {
 	tests := map[string][]string{
 		"dmpmqcfg.mqsc": {
@@ -44,8 +44,8 @@ func TestScriptFiles(t *testing.T) {
 			"8-8: SET AUTHREC PROFILE(ORDERS.**) OBJTYPE(QUEUE) GROUP('pay admins') AUTHADD(BROWSE,GET,INQ,PUT)",
 		},
 		"setmqaut.txt": {
-			"4-4: ! 4:1: SETMQAUT is a control command and no MQSC: dmpmqcfg was asked for it with -o",
-			"5-5: ! 5:1: SETMQAUT is a control command and no MQSC: dmpmqcfg was asked for it with -o",
+			"4-4: ! 4:1: SETMQAUT is a control command, not MQSC; check the -o option of dmpmqcfg",
+			"5-5: ! 5:1: SETMQAUT is a control command, not MQSC; check the -o option of dmpmqcfg",
 		},
 		"site.mqsc": {
 			"3-3: DEFINE QL(ORDERS.IN) DESCR('first') REPLACE",
@@ -64,7 +64,7 @@ func TestScriptFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, text := range []string{string(body), strings.ReplaceAll(string(body), "\n", "\r\n"), "\ufeff" + string(body) + "\x1a"} {
-				if diff := cmp.Diff(want, placed([]byte(text))); diff != "" {
+				if diff := cmp.Diff(want, formatScript([]byte(text))); diff != "" {
 					t.Error(diff)
 				}
 			}
@@ -72,35 +72,34 @@ func TestScriptFiles(t *testing.T) {
 	}
 }
 
-// One bad command hides none of the others.
-func TestScriptGoesOn(t *testing.T) {
+func TestScriptContinuesAfterError(t *testing.T) {
 	tests := map[string]struct {
 		text string
 		want []string
 	}{
-		"bad line":       {"DEF QL(A)\nDEF QL(\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-2: ! 2:7: a bracket is not closed", "3-3: DEF QL(B)"}},
-		"bad, same line": {"DEF QL(A)) x ';' ; DEF QL(B)", []string{"1-1: ! 1:10: a keyword was expected", "1-1: DEF QL(B)"}},
-		"open string":    {"DEF QL(A) DESCR('x; DEF QL(B)\nDEF QL(C)", []string{"1-1: ! 1:17: string not closed", "2-2: DEF QL(C)"}},
-		"forgotten plus": {"DEF QL(A)\n   DESCR('x') +\n   REPLACE\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-3: ! 2:9: a blank is missing behind the verb", "4-4: DEF QL(B)"}},
-		"banner":         {"5724-H72 (C) Copyright IBM Corp.\nDEF QL(A)\nAMQ8006I: IBM MQ queue created.", []string{"1-1: ! 1:1: a keyword was expected", "2-2: DEF QL(A)", "3-3: ! 3:9: a blank is missing behind the verb"}},
-		"password":       {"s3cret!\nDEF QL(A)", []string{"1-1: ! 1:7: a blank is missing behind the verb", "2-2: DEF QL(A)"}},
-		"twice":          {"DEF QL(A) DESCR('a') descr('b'); DEF QL(B)", []string{"1-1: ! 1:1: the keyword DESCR twice in one command", "1-1: DEF QL(B)"}},
-		"control":        {"DEF QL(A) +\n DESCR('\x01') +\n REPLACE\n* \x02\nDEF QL(B)", []string{"1-3: ! 2:9: a control character", "5-5: DEF QL(B)"}},
-		"torn":           {"DEF QL(A)\nDEF QL(B) +\n", []string{"1-1: DEF QL(A)", "2-2: ! 2:12: the line is continued, but nothing follows"}},
-		"blank lines":    {"DEF QL(A) +\n\n  \t\n   REPLACE", []string{"1-4: DEF QL(A) REPLACE"}},
-		"semicolon ends": {"DEF QL(A) +\n;\nDEF QL(B)", []string{"1-2: DEF QL(A)", "3-3: DEF QL(B)"}},
-		"commas":         {",DEF, QL (A,) ,,NAMES(,B,,C ,)", []string{"1-1: DEF QL(A) NAMES(B,C)"}},
-		"end":            {"DEF QL(A)\nend\n* note\n\n", []string{"1-1: DEF QL(A)"}},
-		"behind the end": {"END\nDEF QL(A)\nDEF QL(B)", []string{"2-2: ! 2:1: a command behind the END of the script"}},
-		"Windows-1252":   {"DEF QL(A) DESCR('Gr\xfc\x80')\nDEF QL(B) DESCR('ü')", []string{"1-1: DEF QL(A) DESCR('Grü€')", "2-2: DEF QL(B) DESCR('ü')"}},
-		"no quotes":      {"DEF QL(A) DESCR(Grün)", []string{"1-1: DEF QL(A) DESCR('GRüN')"}},
-		"long line":      {"DEF QL(A) DESCR('" + strings.Repeat("x", 4000) + "')", []string{"1-1: DEF QL(A) DESCR('" + strings.Repeat("x", 4000) + "')"}},
-		"IBM i form":     {"GRTMQMAUT OBJ(A)\n", []string{"1-1: ! 1:1: GRTMQMAUT is a control command and no MQSC: dmpmqcfg was asked for it with -o"}},
-		"nothing":        {"", nil},
+		"bad line":          {"DEF QL(A)\nDEF QL(\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-2: ! 2:7: missing closing parenthesis", "3-3: DEF QL(B)"}},
+		"bad, same line":    {"DEF QL(A)) x ';' ; DEF QL(B)", []string{"1-1: ! 1:10: expected a keyword", "1-1: DEF QL(B)"}},
+		"open string":       {"DEF QL(A) DESCR('x; DEF QL(B)\nDEF QL(C)", []string{"1-1: ! 1:17: unterminated string", "2-2: DEF QL(C)"}},
+		"forgotten plus":    {"DEF QL(A)\n   DESCR('x') +\n   REPLACE\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-3: ! 2:9: missing blank after the verb", "4-4: DEF QL(B)"}},
+		"banner":            {"5724-H72 (C) Copyright IBM Corp.\nDEF QL(A)\nAMQ8006I: IBM MQ queue created.", []string{"1-1: ! 1:1: expected a keyword", "2-2: DEF QL(A)", "3-3: ! 3:9: missing blank after the verb"}},
+		"password":          {"s3cret!\nDEF QL(A)", []string{"1-1: ! 1:7: missing blank after the verb", "2-2: DEF QL(A)"}},
+		"twice":             {"DEF QL(A) DESCR('a') descr('b'); DEF QL(B)", []string{"1-1: ! 1:1: duplicate keyword DESCR", "1-1: DEF QL(B)"}},
+		"control":           {"DEF QL(A) +\n DESCR('\x01') +\n REPLACE\n* \x02\nDEF QL(B)", []string{"1-3: ! 2:9: unexpected control character", "5-5: DEF QL(B)"}},
+		"torn":              {"DEF QL(A)\nDEF QL(B) +\n", []string{"1-1: DEF QL(A)", "2-2: ! 2:12: missing continuation line"}},
+		"blank lines":       {"DEF QL(A) +\n\n  \t\n   REPLACE", []string{"1-4: DEF QL(A) REPLACE"}},
+		"semicolon ends":    {"DEF QL(A) +\n;\nDEF QL(B)", []string{"1-2: DEF QL(A)", "3-3: DEF QL(B)"}},
+		"commas":            {",DEF, QL (A,) ,,NAMES(,B,,C ,)", []string{"1-1: DEF QL(A) NAMES(B,C)"}},
+		"end":               {"DEF QL(A)\nend\n* note\n\n", []string{"1-1: DEF QL(A)"}},
+		"command after END": {"END\nDEF QL(A)\nDEF QL(B)", []string{"2-2: ! 2:1: unexpected command after END"}},
+		"Windows-1252":      {"DEF QL(A) DESCR('Gr\xfc\x80')\nDEF QL(B) DESCR('ü')", []string{"1-1: DEF QL(A) DESCR('Grü€')", "2-2: DEF QL(B) DESCR('ü')"}},
+		"no quotes":         {"DEF QL(A) DESCR(Grün)", []string{"1-1: DEF QL(A) DESCR('GRüN')"}},
+		"long line":         {"DEF QL(A) DESCR('" + strings.Repeat("x", 4000) + "')", []string{"1-1: DEF QL(A) DESCR('" + strings.Repeat("x", 4000) + "')"}},
+		"IBM i form":        {"GRTMQMAUT OBJ(A)\n", []string{"1-1: ! 1:1: GRTMQMAUT is a control command, not MQSC; check the -o option of dmpmqcfg"}},
+		"nothing":           {"", nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, placed([]byte(test.text))); diff != "" {
+			if diff := cmp.Diff(test.want, formatScript([]byte(test.text))); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -116,9 +115,9 @@ func TestScriptStops(t *testing.T) {
 	}
 }
 
-// dumped writes a command as dmpmqcfg does: one attribute a line, comments with
-// what can't be set between them, and long values broken within their quotes.
-func dumped(t *rapid.T, command Command) string {
+// formatLikeDump formats a command as dmpmqcfg does: one attribute per line, comments
+// between them, and long values wrapped inside their quotes.
+func formatLikeDump(t *rapid.T, command Command) string {
 	var b strings.Builder
 	b.WriteString(command.Verb)
 	for i, param := range command.Params {
@@ -152,7 +151,7 @@ func TestScriptRoundTrip(t *testing.T) {
 				command.Params = append(command.Params, param)
 			}
 			want = append(want, command)
-			text += dumped(t, command)
+			text += formatLikeDump(t, command)
 		}
 		got, err := parseCommands(text)
 		if err != nil || !cmp.Equal(want, got) {
@@ -173,12 +172,12 @@ func FuzzScript(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		last := 0
 		for statement, err := range Script(body) {
-			var place *Error
+			var syntaxErr *Error
 			switch {
-			case err != nil && (!errors.As(err, &place) || place.Line < 1 || place.Column < 1):
-				t.Fatalf("error without a place: %v", err)
+			case err != nil && (!errors.As(err, &syntaxErr) || syntaxErr.Line < 1 || syntaxErr.Column < 1):
+				t.Fatalf("error has no position: %v", err)
 			case statement.Line < last || statement.Last < statement.Line:
-				t.Fatalf("%+v behind line %d", statement, last)
+				t.Fatalf("%+v after line %d", statement, last)
 			case err == nil:
 				again, err := ParseCommand(statement.String())
 				if err != nil || !cmp.Equal(statement.Command, again) {

@@ -6,67 +6,65 @@ import (
 	"strings"
 )
 
-// Table is a table below a message of z/OS, such as those of DISPLAY USAGE. Its
-// columns are told by their headings, which may take several lines; where they
-// stand, and in which order, does not matter.
+// Table is a table in a z/OS message, such as those of DISPLAY USAGE. Columns are
+// identified by their headings, which may span several lines, rather than by position or
+// order.
 type Table struct {
 	columns []tableColumn
 	Rows    []TableRow
 }
 
-// TableRow is one row; Cells are in the order of the columns.
+// TableRow is a row of a [Table]. Use [Table.Get] to read its cells.
 type TableRow struct {
 	cells []string
 }
 
 type tableColumn struct {
-	words      []string // of the heading, in capitals, from above to below
-	start, end int      // the characters that heading and cells take
+	words      []string // upper-case words of the heading, top to bottom
+	start, end int      // character range of the column
 }
 
 var (
 	dashes = regexp.MustCompile(`^[ \t]*-{2,}[- \t]*$`)
-	// framing is a line of dashes without a gap, above the headings and below the rows
-	// (DISPLAY GROUP); columns have gaps between them.
-	framing  = regexp.MustCompile(`^[ \t]*-{2,}[ \t]*$`)
-	tableEnd = regexp.MustCompile(`(?i)^[ \t]*END OF\b`)
-	// placeholder is what the manual's samples have in front of a row in place of
-	// a blank.
-	placeholder = regexp.MustCompile(`^( *)_(\S| )`)
-	// grouped is a heading over several columns, which names none of them.
-	grouped = regexp.MustCompile(`-{2,} *[A-Za-z][A-Za-z ]*-{2,}`)
-	// valued is a cell that no heading is: a number, perhaps with its unit.
-	valued = regexp.MustCompile(`^[-+]?[0-9][0-9,.]*[KMG%]?$`)
+	// frameLine matches the unbroken line of dashes above and below the table of DISPLAY
+	// GROUP. A ruler, in contrast, has gaps between columns.
+	frameLine = regexp.MustCompile(`^[ \t]*-{2,}[ \t]*$`)
+	tableEnd  = regexp.MustCompile(`(?i)^[ \t]*END OF\b`)
+	// rowMarker matches the underscore that precedes a row in the manual's samples.
+	rowMarker = regexp.MustCompile(`^( *)_(\S| )`)
+	// groupHeading matches a heading that spans several columns and names none of them.
+	groupHeading = regexp.MustCompile(`-{2,} *[A-Za-z][A-Za-z ]*-{2,}`)
+	// numericCell matches a number with an optional unit, which cannot be a heading.
+	numericCell = regexp.MustCompile(`^[-+]?[0-9][0-9,.]*[KMG%]?$`)
 )
 
-// ReadTable reads the table in the lines below a message. False when there is
-// no row or no heading, or when rows and headings do not fit each other: then
-// nobody can say what is what.
+// ReadTable parses the table in the message's lines. It returns false if there is no row
+// or heading, or if the cells cannot be matched to the headings.
 func (m Message) ReadTable() (Table, bool) {
-	head, rows, ruler := partTable(m.Lines)
+	head, rows, ruler := splitTable(m.Lines)
 	if len(head) == 0 || len(rows) == 0 {
 		return Table{}, false
 	}
 	var t Table
 	if ruler != nil {
-		t.columns = ruled(ruler)
+		t.columns = columnsFromRuler(ruler)
 	} else {
-		t.columns = spanned(rows)
+		t.columns = columnsFromRows(rows)
 	}
 	if len(t.columns) == 0 {
 		return Table{}, false
 	}
 	aligned := true
 	for i, line := range head {
-		fits := t.name(line)
+		fits := t.addHeading(line)
 		aligned = aligned && (fits || i < len(head)-1)
 	}
 	unnamed := slices.ContainsFunc(t.columns, func(c tableColumn) bool { return len(c.words) == 0 })
-	if (!aligned || unnamed) && !t.documented(m.ID, head) {
+	if (!aligned || unnamed) && !t.applyDocumentedLayout(m.ID, head) {
 		return Table{}, false
 	}
 	for _, row := range rows {
-		cells, ok := t.cut(row)
+		cells, ok := t.splitRow(row)
 		if !ok {
 			return Table{}, false
 		}
@@ -75,34 +73,33 @@ func (m Message) ReadTable() (Table, bool) {
 	return t, true
 }
 
-// partTable finds the lines of the heading, those of the rows, and the line of
-// dashes between them, if there is one. Without it a row is a line with a number
-// among its cells.
-func partTable(lines []string) (head, rows []string, ruler *string) {
-	lines = slices.DeleteFunc(slices.Clone(lines), framing.MatchString)
+// splitTable returns the heading lines, the rows, and the ruler of dashes between them,
+// if any. Without a ruler, a row is any line with a numeric cell.
+func splitTable(lines []string) (head, rows []string, ruler *string) {
+	lines = slices.DeleteFunc(slices.Clone(lines), frameLine.MatchString)
 	if at := slices.IndexFunc(lines, func(line string) bool { return dashes.MatchString(line) }); at >= 0 {
 		head, ruler, lines = lines[:at], &lines[at], lines[at+1:]
 	}
 	for _, line := range lines {
-		line = placeholder.ReplaceAllString(line, "$1 $2")
+		line = rowMarker.ReplaceAllString(line, "$1 $2")
 		switch {
 		case tableEnd.MatchString(line):
 			return head, rows, ruler
 		case ruler != nil, isRow(line):
 			rows = append(rows, line)
 		case len(rows) == 0:
-			head = append(head, grouped.ReplaceAllStringFunc(line, func(group string) string { return strings.Repeat(" ", len(group)) }))
+			head = append(head, groupHeading.ReplaceAllStringFunc(line, func(group string) string { return strings.Repeat(" ", len(group)) }))
 		}
 	}
 	return head, rows, ruler
 }
 
 func isRow(line string) bool {
-	return slices.ContainsFunc(strings.Fields(line), valued.MatchString)
+	return slices.ContainsFunc(strings.Fields(line), numericCell.MatchString)
 }
 
-// cellsOf gives where the words of a line begin and end.
-func cellsOf(line string) [][2]int {
+// wordSpans returns the start and end of each word in a line.
+func wordSpans(line string) [][2]int {
 	var spans [][2]int
 	end := 0
 	for word := range strings.FieldsSeq(line) {
@@ -113,26 +110,25 @@ func cellsOf(line string) [][2]int {
 	return spans
 }
 
-// ruled gives the columns that a line of dashes shows.
-func ruled(ruler *string) []tableColumn {
+func columnsFromRuler(ruler *string) []tableColumn {
 	var columns []tableColumn
-	for _, span := range cellsOf(*ruler) {
+	for _, span := range wordSpans(*ruler) {
 		columns = append(columns, tableColumn{start: span[0], end: span[1]})
 	}
 	return columns
 }
 
-// spanned gives the columns that the cells of the fullest rows show.
-func spanned(rows []string) []tableColumn {
+// columnsFromRows derives the columns from the rows with the most cells.
+func columnsFromRows(rows []string) []tableColumn {
 	var columns []tableColumn
-	most := 0
+	maxCells := 0
 	for _, row := range rows {
-		spans := cellsOf(row)
+		spans := wordSpans(row)
 		switch {
-		case len(spans) < most:
+		case len(spans) < maxCells:
 			continue
-		case len(spans) > most:
-			most, columns = len(spans), make([]tableColumn, len(spans))
+		case len(spans) > maxCells:
+			maxCells, columns = len(spans), make([]tableColumn, len(spans))
 			for i, span := range spans {
 				columns[i] = tableColumn{start: span[0], end: span[1]}
 			}
@@ -144,22 +140,21 @@ func spanned(rows []string) []tableColumn {
 	return columns
 }
 
-// name gives the words of a line of the heading to the columns below them, and
-// tells whether it fits them. A word that stands above no cell belongs to the
-// one that follows it by a single blank; else it goes to the nearest column, and
-// the line does not fit.
-func (t *Table) name(line string) (fits bool) {
-	spans := cellsOf(line)
-	next := -1 // the column of the word to the right
+// addHeading assigns the words of a heading line to the columns below them and reports
+// whether they are aligned. A word above no column joins the next word if a single blank
+// separates them; otherwise it goes to the nearest column and the line is not aligned.
+func (t *Table) addHeading(line string) (aligned bool) {
+	spans := wordSpans(line)
+	next := -1 // column of the word to the right
 	at := make([]int, len(spans))
-	fits = true
+	aligned = true
 	for i := len(spans) - 1; i >= 0; i-- {
-		column := t.above(spans[i][0], spans[i][1])
+		column := t.overlappingColumn(spans[i][0], spans[i][1])
 		if column < 0 && i+1 < len(spans) && spans[i+1][0] == spans[i][1]+1 {
 			column = next
 		}
 		if column < 0 {
-			column, fits = t.nearest(spans[i][0], spans[i][1]), false
+			column, aligned = t.nearestColumn(spans[i][0], spans[i][1]), false
 		}
 		at[i], next = column, column
 	}
@@ -168,12 +163,12 @@ func (t *Table) name(line string) (fits bool) {
 			t.columns[at[i]].words = append(t.columns[at[i]].words, word)
 		}
 	}
-	return fits
+	return aligned
 }
 
-// tableLayouts are the columns of reports in the order of the manual ("DISPLAY
-// USAGE"), for tables that a program has squeezed, so that headings no longer
-// stand above their cells (case 47).
+// tableLayouts lists the columns of reports in the manual's order ("DISPLAY USAGE"). They
+// are used for tables whose blanks were collapsed, so that headings no longer line up
+// with their cells.
 var tableLayouts = map[string][]string{
 	"CSQI010": {
 		"PAGE SET", "BUFFER POOL", "TOTAL PAGES", "UNUSED PAGES", "PERSISTENT DATA PAGES", "NONPERSIST DATA PAGES", "EXPANSION", "COUNT",
@@ -184,10 +179,11 @@ var tableLayouts = map[string][]string{
 	},
 }
 
-// documented names the columns by the manual's order. The heading must have
-// just its words and the rows just its columns: else the order is another one.
-func (t *Table) documented(id string, head []string) bool {
-	layout := tableLayouts[stem(id)]
+// applyDocumentedLayout names the columns from tableLayouts. It returns false unless the
+// heading words and the number of columns match exactly, because the order could
+// otherwise differ.
+func (t *Table) applyDocumentedLayout(id string, head []string) bool {
+	layout := tableLayouts[baseID(id)]
 	words := strings.Fields(strings.Join(layout, " "))
 	var found []string
 	for _, word := range strings.Fields(strings.ToUpper(strings.Join(head, " "))) {
@@ -206,25 +202,24 @@ func (t *Table) documented(id string, head []string) bool {
 	return true
 }
 
-// above gives the column with which a span has most characters in common, -1
-// for none.
-func (t *Table) above(start, end int) int {
-	found, most := -1, 0
+// overlappingColumn returns the column that overlaps a span most, or -1.
+func (t *Table) overlappingColumn(start, end int) int {
+	found, maxOverlap := -1, 0
 	for i, column := range t.columns {
-		if common := min(end, column.end) - max(start, column.start); common > most {
-			found, most = i, common
+		if common := min(end, column.end) - max(start, column.start); common > maxOverlap {
+			found, maxOverlap = i, common
 		}
 	}
 	return found
 }
 
-// nearest gives the column whose edge is nearest to that of a span.
-func (t *Table) nearest(start, end int) int {
-	found, least := 0, 1<<30
+// nearestColumn returns the column whose edge is closest to that of a span.
+func (t *Table) nearestColumn(start, end int) int {
+	found, minGap := 0, 1<<30
 	for i, column := range t.columns {
 		gap := min(abs(column.start-start), abs(column.end-end))
-		if gap < least {
-			found, least = i, gap
+		if gap < minGap {
+			found, minGap = i, gap
 		}
 	}
 	return found
@@ -232,10 +227,10 @@ func (t *Table) nearest(start, end int) int {
 
 func abs(n int) int { return max(n, -n) }
 
-// cut gives the cells of a row by column; not ok when two of them belong to
-// one.
-func (t *Table) cut(row string) ([]string, bool) {
-	spans := cellsOf(row)
+// splitRow returns the cells of a row by column. It returns false if two cells fall in
+// one column.
+func (t *Table) splitRow(row string) ([]string, bool) {
+	spans := wordSpans(row)
 	cells := make([]string, len(t.columns))
 	if len(spans) == len(cells) {
 		for i, span := range spans {
@@ -245,9 +240,9 @@ func (t *Table) cut(row string) ([]string, bool) {
 	}
 	last := -1
 	for _, span := range spans {
-		at := t.above(span[0], span[1])
+		at := t.overlappingColumn(span[0], span[1])
 		if at < 0 {
-			at = t.nearest(span[0], span[1])
+			at = t.nearestColumn(span[0], span[1])
 		}
 		if at <= last {
 			return nil, false
@@ -257,31 +252,30 @@ func (t *Table) cut(row string) ([]string, bool) {
 	return cells, true
 }
 
-// Column finds the one column whose heading has all the words, in any order
-// and case; one that has no other words goes before others. False when none
-// has, or more than one.
+// Column returns the index of the column whose heading contains all the words, in any
+// order and case. An exact match is preferred. It returns false if no column or several
+// columns match.
 func (t Table) Column(words ...string) (int, bool) {
 	found := -1
 	for i, column := range t.columns {
-		fits := true
+		matches := true
 		for _, word := range words {
-			fits = fits && slices.Contains(column.words, strings.ToUpper(word))
+			matches = matches && slices.Contains(column.words, strings.ToUpper(word))
 		}
-		if fits && len(column.words) == len(words) {
+		if matches && len(column.words) == len(words) {
 			return i, true
 		}
-		if fits && found >= 0 {
+		if matches && found >= 0 {
 			return 0, false
 		}
-		if fits {
+		if matches {
 			found = i
 		}
 	}
 	return found, found >= 0
 }
 
-// Get gives the cell of the column whose heading has all the words; empty when
-// there is no such column, or nothing in it.
+// Get returns the cell in the column that [Table.Column] selects, or "" if there is none.
 func (t Table) Get(row TableRow, words ...string) string {
 	at, ok := t.Column(words...)
 	if !ok {
@@ -290,9 +284,9 @@ func (t Table) Get(row TableRow, words ...string) string {
 	return row.cells[at]
 }
 
-// HasRows tells whether there are lines below a message that look like rows of
-// a table, whether it can be read or not.
+// HasRows reports whether the message has lines that look like table rows, even if the
+// table cannot be parsed.
 func (m Message) HasRows() bool {
-	_, rows, _ := partTable(m.Lines)
+	_, rows, _ := splitTable(m.Lines)
 	return len(rows) > 0
 }

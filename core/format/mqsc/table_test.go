@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// The layouts are those of "DISPLAY USAGE" and of a published DISPLAY GROUP; the
-// others are what a release, a console or an automation product may make of them.
+// The layouts come from "DISPLAY USAGE" and a published DISPLAY GROUP. The variants
+// simulate changes by releases, consoles and automation products.
 func TestReadTable(t *testing.T) {
 	usage := "Application  Offloaded  Total  Total data  Used data  Used\n" +
 		"structure     messages  blocks     blocks     blocks  part\n" +
@@ -21,30 +21,30 @@ func TestReadTable(t *testing.T) {
 		id    string
 		lines string
 		row   int
-		words string // apart by blanks
+		words string // separated by blanks
 		want  string
 	}{
-		"name":               {"CSQE280I", usage, 0, "structure", "APPL1"},
-		"blocks in total":    {"CSQE280I", usage, 0, "total blocks", "200"},
-		"saved buffers":      {"CSQE285I", buffers, 0, "saved", "98"},
-		"messages":           {"CSQE280I", usage, 0, "messages", "1523"},
-		"total blocks":       {"CSQE280I", usage, 0, "offloaded", "1523"},
-		"total data":         {"CSQE280I", usage, 0, "total data", "198"},
-		"used data":          {"CSQE280I", usage, 0, "used data", "150"},
-		"used part":          {"CSQE280I", usage, 1, "part", "0%"},
-		"ambiguous":          {"CSQE280I", usage, 0, "blocks", ""},
-		"folded to capital":  {"CSQE280I", strings.ToUpper(usage), 1, "used data", "0"},
-		"buffers total":      {"CSQE285I", buffers, 0, "total", "100"},
-		"in use":             {"CSQE285I", buffers, 0, "in use", "0"},
-		"saved":              {"CSQE285I", buffers, 0, "empty", "2"},
-		"reads saved":        {"CSQE285I", buffers, 0, "reads saved", "12%"},
-		"lowest":             {"CSQE285I", buffers, 0, "lowest free", "45"},
-		"wait":               {"CSQE285I", buffers, 0, "wait rate", "0%"},
-		"block":              {"CSQE285I", buffers, 0, "block size", "256K"},
-		"negative (case 47)": {"CSQE285I", strings.Replace(buffers, "     45    0%", "    -12    3%", 1), 0, "lowest free", "-12"},
-		"another order":      {"", "Wait  Structure  Lowest\nrate             free\n  3%  _APPL1       -12\n", 0, "lowest", "-12"},
-		"more columns":       {"", "Copy %Full zHyperWrite Encrypted DSName\n1     68   NO          NO        MQM2.LOGCOPY1.DS01\n", 0, "dsname", "MQM2.LOGCOPY1.DS01"},
-		"squeezed (case 47)": {"CSQE285I", strings.Replace(buffers, "_APPL1        256K    100      0     98       2    12%      45    0%",
+		"name":            {"CSQE280I", usage, 0, "structure", "APPL1"},
+		"blocks in total": {"CSQE280I", usage, 0, "total blocks", "200"},
+		"saved buffers":   {"CSQE285I", buffers, 0, "saved", "98"},
+		"messages":        {"CSQE280I", usage, 0, "messages", "1523"},
+		"total blocks":    {"CSQE280I", usage, 0, "offloaded", "1523"},
+		"total data":      {"CSQE280I", usage, 0, "total data", "198"},
+		"used data":       {"CSQE280I", usage, 0, "used data", "150"},
+		"used part":       {"CSQE280I", usage, 1, "part", "0%"},
+		"ambiguous":       {"CSQE280I", usage, 0, "blocks", ""},
+		"upper case":      {"CSQE280I", strings.ToUpper(usage), 1, "used data", "0"},
+		"buffers total":   {"CSQE285I", buffers, 0, "total", "100"},
+		"in use":          {"CSQE285I", buffers, 0, "in use", "0"},
+		"saved":           {"CSQE285I", buffers, 0, "empty", "2"},
+		"reads saved":     {"CSQE285I", buffers, 0, "reads saved", "12%"},
+		"lowest":          {"CSQE285I", buffers, 0, "lowest free", "45"},
+		"wait":            {"CSQE285I", buffers, 0, "wait rate", "0%"},
+		"block":           {"CSQE285I", buffers, 0, "block size", "256K"},
+		"negative":        {"CSQE285I", strings.Replace(buffers, "     45    0%", "    -12    3%", 1), 0, "lowest free", "-12"},
+		"another order":   {"", "Wait  Structure  Lowest\nrate             free\n  3%  _APPL1       -12\n", 0, "lowest", "-12"},
+		"more columns":    {"", "Copy %Full zHyperWrite Encrypted DSName\n1     68   NO          NO        MQM2.LOGCOPY1.DS01\n", 0, "dsname", "MQM2.LOGCOPY1.DS01"},
+		"collapsed blanks": {"CSQE285I", strings.Replace(buffers, "_APPL1        256K    100      0     98       2    12%      45    0%",
 			"_APPSTR1   256K   100   0   1   99   0%   -12   3%", 1), 0, "lowest free", "-12"},
 		"page sets": {"CSQI010I", "Page Buffer  Total  Unused  Persistent  NonPersist  Expansion\n set   pool  pages   pages  data pages  data pages  count\n" +
 			"_  0      0  20157   19638         519           0  USER    0\n", 0, "unused pages", "19638"},

@@ -8,22 +8,21 @@ import (
 	"strings"
 )
 
-// Utility is what CSQUTIL printed around the answers to commands (COMMAND
-// function): headings, the statements it read, counts, and how it ended.
+// Utility describes the output that the COMMAND function of CSQUTIL prints around the
+// responses.
 type Utility struct {
-	Printed bool     // the answer is such a print
-	Ended   bool     // it says how the utility ended (CSQU148I, CSQU147I)
-	Code    int      // the return code, as far as it says one
-	Faults  []string // messages of the utility that are errors, in order
+	Printed bool     // the response is CSQUTIL output
+	Ended   bool     // it has a completion message (CSQU148I or CSQU147I)
+	Code    int      // return code, if printed
+	Faults  []string // the utility's error messages, in order
 }
 
 // failedCode is the return code with which FAILURE(CONTINUE) and FAILURE(STOP)
 // end when a command failed ("Using the COMMAND function of CSQUTIL").
 const failedCode = 8
 
-// Fault says why an answer of CSQUTIL is not to be relied on, in a few words;
-// empty when there is no reason. That a command failed is no fault of the print:
-// its reply says so.
+// Fault describes why CSQUTIL output is unreliable, or returns "". A failed command is
+// not a fault; its reply reports the failure.
 func (a Answered) Fault() string {
 	switch u := a.Utility; {
 	case !u.Printed:
@@ -31,14 +30,14 @@ func (a Answered) Fault() string {
 	case len(u.Faults) > 0:
 		return "CSQUTIL: " + strings.Join(u.Faults, "; ")
 	case !u.Ended:
-		return "the print of CSQUTIL breaks off: it does not say how the utility ended"
+		return "CSQUTIL output is truncated: no completion message"
 	case u.Code > failedCode, u.Code == failedCode && !a.Failed:
 		return fmt.Sprintf("CSQUTIL ended with return code %d", u.Code)
 	}
 	return ""
 }
 
-// Empty tells whether nobody answered: there is neither an object nor a message.
+// Empty reports whether the response has no objects and no messages.
 func (a Answered) Empty() bool {
 	for _, reply := range a.Replies {
 		if len(reply.Objects) > 0 || len(reply.Messages) > 0 {
@@ -50,18 +49,20 @@ func (a Answered) Empty() bool {
 
 var (
 	utilityMessage = regexp.MustCompile(`^[01+-]? *(CSQU[0-9]{3}([A-Z]))\b *(.*)$`)
-	// utilityCode is at the end of CSQU147I and CSQU148I, in any language.
+	// utilityCode matches the return code at the end of CSQU147I and CSQU148I, in any
+	// language.
 	utilityCode = regexp.MustCompile(`= *([0-9]{1,4})\b[^0-9]*$`)
-	// statement begins a line that the utility read and prints as it is: a
-	// function of its own, or a display.
-	statement = regexp.MustCompile(`(?i)^ *(COMMAND|DISPLAY|DIS) `)
+	// echoedStatement matches an input line that the utility echoes: a utility function
+	// or a DISPLAY command.
+	echoedStatement = regexp.MustCompile(`(?i)^ *(COMMAND|DISPLAY|DIS) `)
 )
 
-// The next two look at a line before an expression does: prints are long.
+// The next two functions use a fast test before the regular expression, because the
+// output is long.
 
-// parseUtility gives the parts of a message of the utility: its id, the severity
-// in it, and what stands behind it; nil for any other line.
-func parseUtility(line string) []string {
+// matchUtilityMessage returns the submatches of a utility message (ID, severity and
+// text), or nil.
+func matchUtilityMessage(line string) []string {
 	if !strings.Contains(line, "CSQU") {
 		return nil
 	}
@@ -70,84 +71,83 @@ func parseUtility(line string) []string {
 
 func isStatement(line string) bool {
 	bare := strings.TrimLeft(line, " ")
-	return bare != "" && strings.IndexByte("CDcd", bare[0]) >= 0 && statement.MatchString(line)
+	return bare != "" && strings.IndexByte("CDcd", bare[0]) >= 0 && echoedStatement.MatchString(line)
 }
 
-// controls are the ASA control characters with which lines of a print begin.
-const controls = " 01-+"
+// controlChars are the ASA control characters in the first column of a listing.
+const controlChars = " 01-+"
 
-// unframed takes off what CSQUTIL printed around the answers, and the control
-// characters of a printer. What is taken off leaves an empty line, so that the
-// lines keep their numbers. A text that is no print of CSQUTIL is given back.
-func unframed(body []byte) ([]byte, Utility) {
+// stripUtilityOutput removes CSQUTIL's own output and ASA control characters. Removed
+// lines are left empty to preserve line numbers. Other input is returned unchanged.
+func stripUtilityOutput(body []byte) ([]byte, Utility) {
 	if !bytes.Contains(body, []byte("CSQU")) {
 		return body, Utility{}
 	}
 	lines := strings.Split(string(body), "\n")
-	var f utilityFrame
-	controlled := true
+	var f utilityFilter
+	hasControlChars := true
 	for _, line := range lines {
-		f.utility.Printed = f.utility.Printed || parseUtility(line) != nil
-		controlled = controlled && (strings.Trim(line, " \r") == "" || strings.IndexByte(controls, line[0]) >= 0)
+		f.utility.Printed = f.utility.Printed || matchUtilityMessage(line) != nil
+		hasControlChars = hasControlChars && (strings.Trim(line, " \r") == "" || strings.IndexByte(controlChars, line[0]) >= 0)
 	}
 	if !f.utility.Printed {
 		return body, Utility{}
 	}
 	for i, line := range lines {
-		over := false
-		if controlled && line != "" {
-			over, line = line[0] == '+', line[1:]
+		overprinted := false
+		if hasControlChars && line != "" {
+			overprinted, line = line[0] == '+', line[1:]
 		}
-		lines[i] = f.line(strings.TrimRight(line, " \r"), over)
+		lines[i] = f.filterLine(strings.TrimRight(line, " \r"), overprinted)
 	}
 	return []byte(strings.Join(lines, "\n")), f.utility
 }
 
-// utilityFrame goes through the lines of a print.
-type utilityFrame struct {
-	utility   Utility
-	answering bool   // a message of the queue manager came: what follows is its answer
-	goesOn    bool   // the statement that is printed goes on in the next line
-	last      string // line of the answer
+// utilityFilter separates CSQUTIL's own output from the responses.
+type utilityFilter struct {
+	utility    Utility
+	inResponse bool   // a queue manager message has started a response
+	continued  bool   // the echoed statement continues on the next line
+	last       string // previous line of the response
 }
 
-// line gives the line as far as it is of an answer. One that is printed over the
-// last, to make it bold, is none.
-func (f *utilityFrame) line(text string, over bool) string {
-	if parts := parseUtility(text); parts != nil {
-		f.message(parts[1], parts[2], parts[3])
+// filterLine returns text if it is part of a response, and "" otherwise. It drops lines
+// that are overprinted for bold type.
+func (f *utilityFilter) filterLine(text string, overprinted bool) string {
+	if parts := matchUtilityMessage(text); parts != nil {
+		f.handleMessage(parts[1], parts[2], parts[3])
 		return ""
 	}
-	_, _, headline := findHeadline(text)
+	_, _, isMessage := findMessageID(text)
 	switch {
-	case f.goesOn, isStatement(text):
-		f.goesOn = strings.HasSuffix(text, "+") || strings.HasSuffix(text, "-")
+	case f.continued, isStatement(text):
+		f.continued = strings.HasSuffix(text, "+") || strings.HasSuffix(text, "-")
 		return ""
-	case !headline && strings.HasPrefix(strings.TrimLeft(text, " "), "*"): // a comment among the statements
+	case !isMessage && strings.HasPrefix(strings.TrimLeft(text, " "), "*"): // a comment among the statements
 		return ""
-	case over && text == f.last:
+	case overprinted && text == f.last:
 		return ""
 	}
-	if f.answering = f.answering || headline; !f.answering {
+	if f.inResponse = f.inResponse || isMessage; !f.inResponse {
 		return ""
 	}
 	f.last = text
 	return text
 }
 
-// message reads a message of the utility itself. Those of its heading come on
-// every page, within an answer too; the others say that there is none.
-func (f *utilityFrame) message(id, severity, text string) {
+// handleMessage handles a message of the utility itself. Page headings can appear inside
+// a response; any other message ends it.
+func (f *utilityFilter) handleMessage(id, severity, text string) {
 	switch id {
 	case "CSQU000I", "CSQU001I":
 		return
 	case "CSQU147I", "CSQU148I":
 		f.utility.Ended = true
 		if parts := utilityCode.FindStringSubmatch(text); parts != nil {
-			f.utility.Code, _ = strconv.Atoi(parts[1]) // few digits
+			f.utility.Code, _ = strconv.Atoi(parts[1]) // the pattern allows only a few digits
 		}
 	}
-	f.answering = false
+	f.inResponse = false
 	if severity != "I" || id == "CSQU147I" { // terminated
 		f.utility.Faults = append(f.utility.Faults, strings.TrimSpace(id+" "+strings.Join(strings.Fields(text), " ")))
 	}

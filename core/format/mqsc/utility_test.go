@@ -9,11 +9,10 @@ import (
 	"pgregory.net/rapid"
 )
 
-// printed is a print of CSQUTIL COMMAND with a display, as a listing of a job
-// shows it: the column of the printer's controls is not shown. The frame is that
-// of a published print of V9.2.5; its replies begin in column 1, what is the
-// utility's own in column 2.
-const printed = ` CSQU000I CSQUTIL IBM MQ for z/OS V9.2.5
+// utilityListing is the output of CSQUTIL COMMAND as a job listing shows it, without the
+// control character column. It follows published output of V9.2.5: replies start in
+// column 1 and the utility's own lines in column 2.
+const utilityListing = ` CSQU000I CSQUTIL IBM MQ for z/OS V9.2.5
  CSQU001I CSQUTIL Queue Manager Utility - 2026-05-28 02:00:00
   COMMAND DDNAME(CMDS)
  CSQU127I  Executing COMMAND using input from CMDS data set
@@ -37,8 +36,8 @@ CSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION
  CSQU148I CSQUTIL Utility completed, return code=0
 `
 
-// withControls gives the print as a file has it: a control character in front of
-// each line, a new page before the first, and blanks up to a width.
+// withControls returns a listing as it is stored in a file: with ASA control characters,
+// an initial page break and trailing blanks.
 func withControls(text string) string {
 	var b strings.Builder
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
@@ -51,31 +50,30 @@ func withControls(text string) string {
 	return b.String()
 }
 
-// Whatever is around the answers, and in front of each line, the objects are the
-// same; the statements that the utility repeats are none of them.
-func TestUtilityPrint(t *testing.T) {
+// Headings, control characters and echoed statements do not affect the objects.
+func TestUtilityOutput(t *testing.T) {
 	want := []string{"/!QMA1: CSQM201I CFSTATUS=APPSTR1 TYPE=BACKUP LOGS=QMBK,QMA1"}
 	page := "1CSQU000I CSQUTIL IBM MQ for z/OS V9.2.5                PAGE  2\n-\n"
-	filed := withControls(printed)
+	asFile := withControls(utilityListing)
 	for name, body := range map[string]string{
-		"listing":            printed,
-		"file":               filed,
-		"carriage returns":   strings.ReplaceAll(filed, "\n", "\r\n"),
-		"capitals":           strings.ToUpper(printed),
-		"a page within":      strings.Replace(filed, " TYPE(BACKUP)  ", page+" TYPE(BACKUP)  ", 1),
-		"two empty lines":    strings.Replace(filed, " CSQM201I", "-CSQM201I", 1),
-		"bold":               strings.Replace(filed, " TYPE(BACKUP)  ", " TYPE(BACKUP)\n+TYPE(BACKUP)  ", 1),
-		"a comment":          strings.Replace(printed, "  DISPLAY", "* BACKUP STATUS -\n  DISPLAY", 1),
-		"highlighted":        strings.Replace(printed, "CSQM201I", "*CSQM201I", 1),
-		"a short form":       strings.Replace(printed, "  DISPLAY", "  dis", 1),
-		"a heading of pages": strings.Replace(filed, "1 CSQU000I", "1 z/OS 28 MAY 2026 PAGE 1\n0 CSQU000I", 1),
+		"listing":            utilityListing,
+		"file":               asFile,
+		"carriage returns":   strings.ReplaceAll(asFile, "\n", "\r\n"),
+		"capitals":           strings.ToUpper(utilityListing),
+		"a page within":      strings.Replace(asFile, " TYPE(BACKUP)  ", page+" TYPE(BACKUP)  ", 1),
+		"two empty lines":    strings.Replace(asFile, " CSQM201I", "-CSQM201I", 1),
+		"bold":               strings.Replace(asFile, " TYPE(BACKUP)  ", " TYPE(BACKUP)\n+TYPE(BACKUP)  ", 1),
+		"a comment":          strings.Replace(utilityListing, "  DISPLAY", "* BACKUP STATUS -\n  DISPLAY", 1),
+		"highlighted":        strings.Replace(utilityListing, "CSQM201I", "*CSQM201I", 1),
+		"a short form":       strings.Replace(utilityListing, "  DISPLAY", "  dis", 1),
+		"a heading of pages": strings.Replace(asFile, "1 CSQU000I", "1 z/OS 28 MAY 2026 PAGE 1\n0 CSQU000I", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := ParseReplies([]byte(body))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(want, shown(got)); diff != "" {
+			if diff := cmp.Diff(want, formatReplies(got)); diff != "" {
 				t.Error(diff)
 			}
 			if fault := got.Fault(); fault != "" || !got.Utility.Ended || len(got.Sets) != 1 {
@@ -85,39 +83,38 @@ func TestUtilityPrint(t *testing.T) {
 	}
 }
 
-// What an answer says that is no print of the utility stays as it is.
-func TestNoUtilityPrint(t *testing.T) {
-	for _, body := range []string{scoped, logReport, consoleAnswer, "CSQM201I X DIS QUEUE DETAILS\nQUEUE(CSQU000I)\nDESCR(CSQU148I RETURN CODE=12)\nEND QUEUE DETAILS\n"} {
-		if got, utility := unframed([]byte(body)); string(got) != body || utility.Printed {
+// Responses that do not come from CSQUTIL are left unchanged.
+func TestNonUtilityOutput(t *testing.T) {
+	for _, body := range []string{scopedResponse, logReport, consoleResponse, "CSQM201I X DIS QUEUE DETAILS\nQUEUE(CSQU000I)\nDESCR(CSQU148I RETURN CODE=12)\nEND QUEUE DETAILS\n"} {
+		if got, utility := stripUtilityOutput([]byte(body)); string(got) != body || utility.Printed {
 			t.Errorf("%+v\n%s", utility, got)
 		}
 	}
 }
 
-// A print that broke off, or in which the utility says that something went wrong,
-// is not to be relied on; of a command that failed the reply tells.
+// Truncated output and utility errors are faults. A failed command is not.
 func TestUtilityFaults(t *testing.T) {
 	refused := strings.NewReplacer(
 		"RETURN=00000000, REASON=00000000", "RETURN=00000020, REASON=FFFFFFFF",
-		printed[strings.Index(printed, "CSQM293I"):strings.Index(printed, "CSQ9022I")], "CSQ9016E !QMA1 ' DISPLAY' command request not authorized\n",
+		utilityListing[strings.Index(utilityListing, "CSQM293I"):strings.Index(utilityListing, "CSQ9022I")], "CSQ9016E !QMA1 ' DISPLAY' command request not authorized\n",
 		"CSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL", "CSQ9023E !QMA1 CSQ9SCND 'DISPLAY CFSTATUS' ABNORMAL",
 		"code=0", "code=8",
-	).Replace(printed)
-	head := printed[:strings.Index(printed, " CSQU121I")]
+	).Replace(utilityListing)
+	head := utilityListing[:strings.Index(utilityListing, " CSQU121I")]
 	for name, test := range map[string]struct {
 		body, fault   string
 		failed, empty bool
 	}{
 		"a command was refused": {body: refused, failed: true},
-		"code 8 without a reason": {body: strings.Replace(printed, "code=0", "code=8", 1),
+		"code 8 without a reason": {body: strings.Replace(utilityListing, "code=0", "code=8", 1),
 			fault: "CSQUTIL ended with return code 8"},
-		"cut within": {body: printed[:strings.Index(printed, "TYPE(BACKUP)\nLOGS")],
-			fault: "the print of CSQUTIL breaks off: it does not say how the utility ended"},
-		"cut before the answer": {body: head, empty: true,
-			fault: "the print of CSQUTIL breaks off: it does not say how the utility ended"},
+		"truncated inside the response": {body: utilityListing[:strings.Index(utilityListing, "TYPE(BACKUP)\nLOGS")],
+			fault: "CSQUTIL output is truncated: no completion message"},
+		"truncated before the response": {body: head, empty: true,
+			fault: "CSQUTIL output is truncated: no completion message"},
 		"no queue manager": {body: head + " CSQU009E  MQCONN for QSG1 failed. MQCC=2 MQRC=2059\n CSQU147I CSQUTIL Utility terminated, return code=12\n", empty: true,
 			fault: "CSQUTIL: CSQU009E MQCONN for QSG1 failed. MQCC=2 MQRC=2059; CSQU147I CSQUTIL Utility terminated, return code=12"},
-		"in another language": {body: strings.Replace(printed, "Utility completed, return code=0", "kanryou, modoshi =12", 1),
+		"in another language": {body: strings.Replace(utilityListing, "Utility completed, return code=0", "kanryou, modoshi =12", 1),
 			fault: "CSQUTIL ended with return code 12"},
 		"nothing at all": {empty: true},
 		"only blanks":    {body: "    \n\n", empty: true},
@@ -136,22 +133,22 @@ func TestUtilityFaults(t *testing.T) {
 	}
 }
 
-// A place of an error is one in the print.
-func TestTornUtilityPrint(t *testing.T) {
-	body := withControls(strings.Replace(printed, "LOGS( QMBK,QMA1 )", "LOGS( QMBK,", 1))
+// Errors have line numbers relative to the whole output.
+func TestTruncatedUtilityOutput(t *testing.T) {
+	body := withControls(strings.Replace(utilityListing, "LOGS( QMBK,QMA1 )", "LOGS( QMBK,", 1))
 	_, err := ParseReplies([]byte(body))
-	var place *Error
-	if want := strings.Count(body[:strings.Index(body, "LOGS(")], "\n") + 1; !errors.As(err, &place) || place.Line != want {
+	var syntaxErr *Error
+	if want := strings.Count(body[:strings.Index(body, "LOGS(")], "\n") + 1; !errors.As(err, &syntaxErr) || syntaxErr.Line != want {
 		t.Errorf("%v, want line %d", err, want)
 	}
 }
 
-// Rows of tables keep their columns, also those that begin with a digit.
+// Table rows keep their first column, even if it looks like a control character.
 func TestUtilityTables(t *testing.T) {
 	report := "CSQJ370I !QMA1 LOG status report ...\nCopy %Full DSName\n1     68   MQM2.LOGCOPY1.DS01\n2     68   MQM2.LOGCOPY2.DS01\n" +
 		"Latest RBA=0000000012390ADD\nOffload task is AVAILABLE\nFull logs to offload - 0 of 8\n"
-	frame := func(answer string) string {
-		return printed[:strings.Index(printed, "CSQM293I")] + answer + printed[strings.Index(printed, "CSQ9022I"):]
+	frame := func(response string) string {
+		return utilityListing[:strings.Index(utilityListing, "CSQM293I")] + response + utilityListing[strings.Index(utilityListing, "CSQ9022I"):]
 	}
 	for _, body := range []string{frame(report), withControls(frame(report))} {
 		got, err := ParseReplies([]byte(body))
@@ -166,20 +163,19 @@ func TestUtilityTables(t *testing.T) {
 	}
 }
 
-// However an answer is framed, its lines stay as many and where they were, and no
-// line is made up.
-func TestUnframedKeepsLines(t *testing.T) {
-	line := rapid.SampledFrom(append(strings.Split(printed, "\n"), "0CSQU000I X", "+CSQN205I", "1", "*", "DISPLAY A -", "CSQU148I =8", "", "\r"))
+// Stripping preserves line numbers and adds no text.
+func TestStripUtilityOutputKeepsLines(t *testing.T) {
+	line := rapid.SampledFrom(append(strings.Split(utilityListing, "\n"), "0CSQU000I X", "+CSQN205I", "1", "*", "DISPLAY A -", "CSQU148I =8", "", "\r"))
 	rapid.Check(t, func(t *rapid.T) {
 		lines := rapid.SliceOf(line).Draw(t, "lines")
 		body := strings.Join(lines, "\n")
-		got, _ := unframed([]byte(body))
-		kept := strings.Split(string(got), "\n")
+		got, _ := stripUtilityOutput([]byte(body))
+		stripped := strings.Split(string(got), "\n")
 		lines = strings.Split(body, "\n")
-		if len(kept) != len(lines) {
-			t.Fatalf("%d lines became %d", len(lines), len(kept))
+		if len(stripped) != len(lines) {
+			t.Fatalf("%d lines became %d", len(lines), len(stripped))
 		}
-		for i, line := range kept {
+		for i, line := range stripped {
 			if !strings.Contains(lines[i], line) {
 				t.Fatalf("%q became %q", lines[i], line)
 			}

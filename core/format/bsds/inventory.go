@@ -1,0 +1,279 @@
+package bsds
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+)
+
+// Entry is a log data set together with the inventory table that lists it.
+type Place /*rename:Place:Entry*/ struct {
+	Archived bool // listed as an archive log rather than an active log
+	Copy     int  // 1 or 2
+	Log      Log
+}
+
+// Location classifies a log position relative to the inventory.
+type Location uint8
+
+// Locations of a log position.
+const (
+	Unclear/*rename:Unclear:UnknownLocation*/ Location = iota // not comparable with the inventory
+	InArchive                                                 // in an archive log, and possibly in an active log too
+	InActive                                                  // only in an active log; not archived yet
+	Dropped                                                   // older than the inventory, so its archive logs can no longer be used
+	Missing                                                   // in a gap between two log data sets
+	Ahead                                                     // beyond the end of the inventory
+)
+
+// String returns a description for messages.
+func (w Location) String() string {
+	return [...]string{"unclear", "in an archive log", "in an active log", "older than the inventory",
+		"missing from the inventory", "beyond the end of the log"}[min(w, Ahead)]
+}
+
+// entryRef is an [Entry] that points into the report instead of copying the log.
+type entryRef struct {
+	archived bool
+	copy     int
+	log      *Log
+}
+
+func (s entryRef) toEntry() Place { return Place{s.archived, s.copy, *s.log} }
+
+// logs iterates over the non-empty log data sets, archive logs first.
+func (p *Print) logs(yield func(entryRef) bool) {
+	for _, table := range []struct {
+		archived bool
+		copies   *[Copies][]Log
+	}{{true, &p.Archive}, {false, &p.Active}} {
+		for i := range table.copies {
+			logs := table.copies[i]
+			for j := range logs {
+				log := &logs[j]
+				if log.Start.Known() && !log.isEmpty() && !yield(entryRef{table.archived, i + 1, log}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Logs iterates over the log data sets that have been written to, archive logs first.
+func (p *Print) Logs(yield func(*Log) bool) {
+	p.logs(func(s entryRef) bool { return yield(s.log) })
+}
+
+// isEmpty reports whether the data set has never been written to.
+func (l *Log) isEmpty() bool { return l.Status == New || l.Start.Zero() && l.End.Zero() }
+
+func (l *Log) contains(rba RBA) bool {
+	from, ok := l.Start.Compare(rba)
+	to, endOK := l.End.Compare(rba)
+	return ok && endOK && from <= 0 && to >= 0
+}
+
+// Containing returns every log data set whose range contains rba: archive logs first,
+// copy 1 before copy 2. It ignores HighestWritten, which the BSDS may record hours late
+// (manual topic q022440_).
+func (p *Print) Holding /*rename:Holding:Containing*/ (rba RBA) []Place {
+	var entries []Place
+	for s := range p.logs {
+		if s.log.contains(rba) {
+			entries = append(entries, s.toEntry())
+		}
+	}
+	return entries
+}
+
+// Find returns the location of rba.
+func (p *Print) Find(rba RBA) Location {
+	entries := p.Holding(rba)
+	switch {
+	case !rba.Known():
+		return Unclear
+	case len(entries) > 0 && entries[0].Archived:
+		return InArchive
+	case len(entries) > 0:
+		return InActive
+	}
+	below, above := false, false
+	for s := range p.logs {
+		order, ok := s.log.Start.Compare(rba)
+		if !ok {
+			return Unclear
+		}
+		below, above = below || order < 0, above || order > 0
+	}
+	switch {
+	case below && above:
+		return Missing
+	case above:
+		return Dropped
+	case below:
+		return Ahead
+	}
+	return Unclear
+}
+
+// Newest returns the newest closed log data set and whether it is listed only as an
+// active log. That is always so in an archived BSDS, which lists the log being offloaded
+// as an active log that has just ended ("Alternative site recovery"). It returns false if
+// no log is closed.
+func (p *Print) Newest() (newest Place, activeOnly, ok bool) {
+	var found entryRef
+	for s := range p.logs {
+		if !s.archived && !p.isClosed(s) {
+			continue
+		}
+		if found.log == nil || found.log.End.Before(s.log.End) {
+			found = s
+		}
+	}
+	if found.log == nil {
+		return Place{}, false, false
+	}
+	return found.toEntry(), !found.archived, true
+}
+
+// isClosed reports whether an active log is no longer being written: it was truncated, it
+// ends at or below the highest RBA written, or another log continues it.
+func (p *Print) isClosed(s entryRef) bool {
+	log := s.log
+	if log.Truncated || !log.EndLRSN.Open() && !log.End.Open() && p.HighestWritten.Known() && !p.HighestWritten.Before(log.End) {
+		return true
+	}
+	next, err := log.End.Add(1)
+	return err == nil && slices.ContainsFunc(p.Active[s.copy-1], func(other Log) bool {
+		return other.Start == next && !other.isEmpty()
+	})
+}
+
+// Range is an inclusive range of log positions.
+type Range struct{ From, To RBA }
+
+// Coverage lists the log data sets that hold a range of one member's log.
+type Cover /*rename:Cover:Coverage*/ struct {
+	Range    Range
+	Archives []Place // all archive logs that overlap the range
+	Actives  []Place
+	Gaps     []Range // parts of the range that are in no data set
+}
+
+// Cover returns the log data sets that overlap a range. Either log copy is sufficient. It
+// returns false if the range cannot be compared with the inventory.
+func (p *Print) Cover(from, to RBA) (Cover, bool) {
+	if order, ok := from.Compare(to); !ok || order > 0 {
+		return Cover{}, false
+	}
+	cover := Cover{Range: Range{from, to}}
+	var overlapping []entryRef
+	for s := range p.logs {
+		start, ok := s.log.Start.Compare(to)
+		end, endOK := s.log.End.Compare(from)
+		switch {
+		case !ok || !endOK:
+			return Cover{}, false
+		case start > 0 || end < 0:
+			continue
+		case s.archived:
+			cover.Archives = append(cover.Archives, s.toEntry())
+		default:
+			cover.Actives = append(cover.Actives, s.toEntry())
+		}
+		overlapping = append(overlapping, s)
+	}
+	cover.Gaps = gaps(cover.Range, overlapping)
+	return cover, true
+}
+
+// gaps returns the parts of span that no data set covers.
+func gaps(span Range, overlapping []entryRef) []Range {
+	slices.SortStableFunc(overlapping, func(a, b entryRef) int { return cmp.Compare(a.log.Start.value, b.log.Start.value) })
+	var gaps []Range
+	next, end := span.From, span.To
+	for _, s := range overlapping {
+		if next.Before(s.log.Start) {
+			before, _ := s.log.Start.Sub(1) // cannot underflow: Start is above next
+			gaps = append(gaps, Range{next, before})
+		}
+		if s.log.End.Before(next) {
+			continue
+		}
+		if !s.log.End.Before(end) {
+			return gaps
+		}
+		next, _ = s.log.End.Add(1) // cannot overflow: End is below end
+	}
+	return append(gaps, Range{next, end})
+}
+
+// MaxArchives is the maximum number of archive logs per copy that a BSDS records,
+// regardless of MAXARCH (manual topic q006070_).
+const MostArchives = /*rename:MostArchives:MaxArchives*/ 1000
+
+// Inventory summarizes the archive log table of one log copy.
+type Inventory struct {
+	Entries        int
+	Oldest, Newest Log // by start RBA; zero if there are no entries
+}
+
+// Inventory summarizes the archive logs of copy 1 or 2.
+func (p *Print) Inventory(logCopy int) Inventory {
+	logs := p.byAge(logCopy)
+	if len(logs) == 0 {
+		return Inventory{}
+	}
+	return Inventory{len(logs), logs[0], logs[len(logs)-1]}
+}
+
+// archivesByAge returns the archive logs of copy 1 or 2, oldest first.
+func (p *Print) byAge(logCopy int) []Log {
+	if logCopy < 1 || logCopy > Copies {
+		return nil
+	}
+	logs := slices.Clone(p.Archive[logCopy-1])
+	slices.SortStableFunc(logs, func(a, b Log) int { return cmp.Compare(a.Start.value, b.Start.value) })
+	return logs
+}
+
+// EntryLifetime returns how long an entry stays in an inventory of the given capacity
+// before newer entries overwrite it. For example, 1000 entries at 60 per hour last
+// 16h40m. It returns false if the capacity or rate is invalid. The result is capped at
+// the maximum Duration.
+func Lasting /*rename:Lasting:EntryLifetime*/ (capacity int, perHour float64) (time.Duration, bool) {
+	if capacity < 0 || math.IsNaN(perHour) || perHour <= 0 {
+		return 0, false
+	}
+	nanoseconds := float64(capacity) / perHour * float64(time.Hour)
+	if nanoseconds >= math.MaxInt64 {
+		return math.MaxInt64, true
+	}
+	return time.Duration(nanoseconds), true
+}
+
+// ArchivesPerHour returns the archiving rate of a log copy, measured over the given
+// period before its newest archive log. It returns false if the period has fewer than two
+// distinct end times.
+func (p *Print) PerHour /*rename:PerHour:ArchivesPerHour*/ (logCopy int, period time.Duration) (float64, bool) {
+	var ends []time.Time
+	for _, log := range p.byAge(logCopy) {
+		if !log.EndTime.IsZero() {
+			ends = append(ends, log.EndTime)
+		}
+	}
+	slices.SortFunc(ends, time.Time.Compare)
+	if len(ends) < 2 {
+		return 0, false
+	}
+	newest := ends[len(ends)-1]
+	for len(ends) > 0 && newest.Sub(ends[0]) > period {
+		ends = ends[1:]
+	}
+	span := newest.Sub(ends[0])
+	if len(ends) < 2 || span <= 0 {
+		return 0, false
+	}
+	return float64(len(ends)-1) / span.Hours(), true
+}

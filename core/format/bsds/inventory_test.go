@@ -1,0 +1,240 @@
+package bsds_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/format/bsds"
+)
+
+// wrappedReport returns a BSDS whose oldest archive entries were overwritten. It has a
+// gap in the middle and a current active log.
+func wrappedReport(t *testing.T) bsds.Print {
+	return bsds.Print{
+		HighestWritten: rbas(t, "000000062ABC")[0],
+		Archive: [2][]bsds.Log{{
+			withLRSNRange(t, newLog(t, "Q.ARC1.A3", "000000020000", "00000002FFFF", "", "", "", ""), "E4B170000000", "E4B180000000"),
+			withLRSNRange(t, newLog(t, "Q.ARC1.A5", "000000040000", "00000004FFFF", "", "", "", ""), "E4B190000000", "E4B1A0000000"),
+			withLRSNRange(t, newLog(t, "Q.ARC1.A6", "000000050000", "000000055FFF", "", "", "", ""), "E4B1A0000000", "E4B1B0000000"),
+		}, {
+			withLRSNRange(t, newLog(t, "Q.ARC2.A6", "000000050000", "000000055FFF", "", "", "", ""), "E4B1A0000000", "E4B1B0000000"),
+		}},
+		Active: [2][]bsds.Log{{
+			withLRSNRange(t, newLog(t, "Q.LOG1.DS01", "000000050000", "000000055FFF", "", "", "", bsds.Reusable), "E4B1A0000000", "E4B1B0000000"),
+			withLRSNRange(t, newLog(t, "Q.LOG1.DS02", "000000056000", "00000006FFFF", "", "", "", bsds.NotReusable), "E4B1B0000001", "FFFFFFFFFFFF"),
+			newLog(t, "Q.LOG1.DS03", "", "", "", "", "", bsds.New),
+		}},
+	}
+}
+
+func TestFind(t *testing.T) {
+	p := wrappedReport(t)
+	cases := []struct {
+		rba     string
+		where   bsds.Location
+		holding int
+	}{
+		{"00000001FFFF", bsds.Dropped, 0},
+		{"000000020000", bsds.InArchive, 1},
+		{"00000002FFFF", bsds.InArchive, 1},
+		{"000000030000", bsds.Missing, 0},
+		{"00000004FFFF", bsds.InArchive, 1},
+		{"000000050000", bsds.InArchive, 3}, // both copies, and the active log it came from
+		{"000000055FFF", bsds.InArchive, 3},
+		{"000000056000", bsds.InActive, 1},
+		{"000000062ABD", bsds.InActive, 1}, // the BSDS records the highest RBA written late
+		{"00000006FFFF", bsds.InActive, 1},
+		{"000000070000", bsds.Ahead, 0},
+		{"0000000000050000", bsds.Unclear, 0},
+		{"", bsds.Unclear, 0},
+	}
+	for _, c := range cases {
+		rba := rbas(t, c.rba)[0]
+		if where, places := p.Find(rba), p.Holding(rba); where != c.where || len(places) != c.holding {
+			t.Errorf("%s is %s, in %d data sets; want %s, in %d", c.rba, where, len(places), c.where, c.holding)
+		}
+	}
+	var empty bsds.Print
+	if where := empty.Find(rbas(t, "000000020000")[0]); where != bsds.Unclear {
+		t.Errorf("Find in an empty inventory = %s", where)
+	}
+}
+
+// In a gapless log, every position is in at least one data set.
+func TestContaining(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		p := drawReport(t)
+		var all []bsds.Log
+		for i := range bsds.Copies {
+			all = append(append(all, p.Archive[i]...), p.Active[i]...)
+		}
+		first, last := all[0].Start, p.HighestWritten
+		rba, err := first.Add(rapid.Uint64Range(0, last.Value()-first.Value()).Draw(t, "place"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := 0
+		for _, log := range all {
+			if log.Start.Known() && log.Start.Value() <= rba.Value() && rba.Value() <= log.End.Value() {
+				want++
+			}
+		}
+		if got := p.Holding(rba); len(got) != want || want == 0 {
+			t.Fatalf("%s is in %d data sets, want %d", rba, len(got), want)
+		}
+		cover, ok := p.Cover(first, last)
+		if !ok || len(cover.Gaps) > 0 {
+			t.Fatalf("the log from %s to %s has gaps: %v", first, last, cover.Gaps)
+		}
+	})
+}
+
+func TestCover(t *testing.T) {
+	p := wrappedReport(t)
+	cases := []struct {
+		from, to string
+		archives int
+		gaps     []string
+	}{
+		{"000000040000", "000000062ABC", 3, nil},
+		{"000000020000", "00000004FFFF", 2, []string{"000000030000-00000003FFFF"}},
+		{"000000010000", "000000020000", 1, []string{"000000010000-00000001FFFF"}},
+		{"00000006FFFF", "000000070001", 0, []string{"000000070000-000000070001"}},
+		{"000000031000", "000000032000", 0, []string{"000000031000-000000032000"}},
+	}
+	for _, c := range cases {
+		cover, ok := p.Cover(rbas(t, c.from)[0], rbas(t, c.to)[0])
+		var gaps []string
+		for _, gap := range cover.Gaps {
+			gaps = append(gaps, gap.From.String()+"-"+gap.To.String())
+		}
+		if !ok || len(cover.Archives) != c.archives {
+			t.Errorf("%s to %s: got %d archives, %v, want %d", c.from, c.to, len(cover.Archives), ok, c.archives)
+		}
+		if !slices.Equal(gaps, c.gaps) {
+			t.Errorf("%s to %s: got gaps %v, want %v", c.from, c.to, gaps, c.gaps)
+		}
+	}
+	for _, invalid := range [][2]string{{"000000050000", "000000040000"}, {"", "000000040000"}, {"0000000000040000", "0000000000050000"}} {
+		if _, ok := p.Cover(rbas(t, invalid[0])[0], rbas(t, invalid[1])[0]); ok {
+			t.Errorf("%v was covered", invalid)
+		}
+	}
+}
+
+// In an archived BSDS, the newest log is listed only as an active log.
+func TestNewest(t *testing.T) {
+	p := labelledReport(t)
+	newest, activeOnly, ok := p.Newest()
+	if !ok || !activeOnly || newest.Log.DataSet != "MQM2.LOGCOPY1.DS02" || newest.Log.Start.String() != "000000056000" {
+		t.Errorf("got %+v, %v, %v", newest, activeOnly, ok)
+	}
+	running := wrappedReport(t)
+	if newest, activeOnly, ok := running.Newest(); !ok || activeOnly || newest.Log.DataSet != "Q.ARC1.A6" {
+		t.Errorf("of a running queue manager: %+v, %v, %v", newest, activeOnly, ok)
+	}
+	if _, _, ok := new(bsds.Print).Newest(); ok {
+		t.Error("an empty inventory has a newest log")
+	}
+}
+
+// archivedBSDS is the report of an archived BSDS. The log being offloaded appears only as
+// a truncated active log.
+const archivedBSDS = `     LOG MAP OF BSDS DATA SET COPY 1, DSN=MQP.MEMBER.BSDS01
+     BSDS VERSION 1
+       SYSTEM TIMESTAMP  - DATE=2002.022 LTIME=13:39:00.00
+       HIGHEST RBA WRITTEN     000000062FFF  2002.022 12:39:00.0
+       HIGHEST RBA OFFLOADED   000000055FFF
+0    ACTIVE LOG COPY 1 DATA SETS
+ START RBA/TIME/LRSN    END RBA/TIME/LRSN      DATE/LTIME      DATA SET INFORMATION
+ ---------------------  ---------------------  --------------  --------------------
+ 000000056000           000000062FFF           2002.022 13:39  DSN=MQP.MEMBER.LOGCOPY1.DS02
+ 2002.022 12:00:00.0    2002.022 12:39:00.0                    STATUS=TRUNCATED, NOT REUSABLE
+ STARTLRSN000           ENDLRSN00000
+ 000000063000           00000006FFFF           2002.022 13:39  DSN=MQP.MEMBER.LOGCOPY1.DS01
+ 2002.022 12:39:00.0                                           STATUS=NOT REUSABLE
+ ENDLRSN00000
+0    ARCHIVE LOG COPY 1 DATA SETS
+ START RBA/TIME/LRSN    END RBA/TIME/LRSN      DATE/LTIME      DATA SET INFORMATION
+ ---------------------  ---------------------  --------------  --------------------
+ 000000049000           000000055FFF           2002.022 13:00  DSN=MQP.MEMBER.ARC1.A0000001
+ 2002.022 11:00:00.0    2002.022 12:00:00.0                    VOL=MQA001 UNIT=DASD CATALOGUED=YES
+ ARCHLRSN0000           STARTLRSN000
+CSQJ200I CSQJU004 UTILITY PROCESSING COMPLETED SUCCESSFULLY
+`
+
+// archivedReport returns the report of a member whose newest log spans two LRSNs.
+func archivedReport(t *testing.T, member, start, end string) bsds.Print {
+	t.Helper()
+	startLRSN := lrsns(t, start)[0]
+	earlier, err := startLRSN.Sub(0x1000000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := strings.NewReplacer("MEMBER", member, "STARTLRSN000", startLRSN.String(), "ENDLRSN00000", lrsns(t, end)[0].String(), "ARCHLRSN0000", earlier.String()).Replace(archivedBSDS)
+	p, err := bsds.Read([]byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func TestNewestInArchivedBSDS(t *testing.T) {
+	p := archivedReport(t, "QM01", "B7133C000000", "B7133C7222C5")
+	newest, activeOnly, ok := p.Newest()
+	if !ok || !activeOnly || newest.Archived || newest.Log.Start.String() != "000000056000" || newest.Log.End.String() != "000000062FFF" || !newest.Log.Truncated {
+		t.Fatalf("%+v, %v, %v", newest, activeOnly, ok)
+	}
+}
+
+func TestEntryLifetime(t *testing.T) {
+	cases := []struct {
+		capacity int
+		perHour  float64
+		want     time.Duration
+		ok       bool
+	}{
+		{1000, 60, 16*time.Hour + 40*time.Minute, true},
+		{500, 1, 500 * time.Hour, true},
+		{10, 24, 25 * time.Minute, true},
+		{0, 24, 0, true},
+		{1000, 0, 0, false},
+		{1000, -1, 0, false},
+		{-1, 1, 0, false},
+		{1000, 1e-300, 1<<63 - 1, true},
+	}
+	for _, c := range cases {
+		if got, ok := bsds.Lasting(c.capacity, c.perHour); got != c.want || ok != c.ok {
+			t.Errorf("%d at %g an hour last %s, %v, want %s, %v", c.capacity, c.perHour, got, ok, c.want, c.ok)
+		}
+	}
+}
+
+func TestInventoryAndArchiveRate(t *testing.T) {
+	var p bsds.Print
+	for i := range 1000 {
+		start, _ := bsds.NewRBA(uint64(i+1)*0x1000, bsds.Six)
+		end, _ := start.Add(0xFFF)
+		p.Archive[0] = append(p.Archive[0], bsds.Log{DataSet: "A", Start: start, End: end,
+			EndTime: time.Date(2026, 1, 28, 0, 0, 0, 0, time.UTC).Add(time.Duration(i) * time.Minute)})
+	}
+	rate, ok := p.PerHour(1, 2*time.Hour)
+	if !ok || rate != 60 {
+		t.Fatalf("%g an hour, %v, want 60", rate, ok)
+	}
+	if inventory := p.Inventory(1); inventory.Entries != 1000 || inventory.Oldest.Start.String() != "000000001000" || inventory.Newest.End.String() != "0000003E8FFF" {
+		t.Errorf("inventory %+v", inventory)
+	}
+	p.Archive[0] = p.Archive[0][:1]
+	if _, ok := p.PerHour(1, time.Hour); ok {
+		t.Error("got a rate from a single archive log")
+	}
+	p.Archive[0] = append(p.Archive[0], p.Archive[0][0])
+	if rate, ok := p.PerHour(1, time.Hour); ok {
+		t.Errorf("got rate %g from two archive logs with the same end time", rate)
+	}
+}

@@ -1,0 +1,433 @@
+package bsds
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Parse parses the CSQJU004 report of one BSDS. It returns an [*Error] if the report is
+// truncated, has unrecognized text in a log table, or is not such a report. Sections may
+// come in any order, and unknown sections are skipped.
+func Read /*rename:Read:Parse*/ (body []byte) (Print, error) {
+	r := parser{seen: map[string]bool{}, interned: map[string]string{}}
+	for line := range strings.SplitSeq(string(body), "\n") { // normalizeLine replaces invalid UTF-8
+		r.lineNumber++
+		if strings.TrimSpace(line) != "" {
+			r.lastNonBlank = r.lineNumber
+		}
+		if err := r.parseLine(normalizeLine(line)); err != nil {
+			return Print{}, err
+		}
+	}
+	if err := r.finish(); err != nil {
+		return Print{}, err
+	}
+	return r.report, nil
+}
+
+type parser struct {
+	report     Print
+	lineNumber int // from 1
+
+	section section
+	table   string          // heading of the current table
+	seen    map[string]bool // table headings seen so far
+
+	logs         *[]Log        // destination for the current table's entries
+	mayHaveLRSNs bool          // the column headings name LRSNs, or there are no column headings
+	sawShifted   bool          // the table has a shifted entry (see pendingEntry.shifted)
+	sawLRSNs     bool          // the table has an entry with LRSNs
+	entry        *pendingEntry // nil between entries
+	proseLine    int           // line of prose that interrupted the table, or 0
+	lastNonBlank int           // line number
+
+	entryBuf pendingEntry // reused storage for entry
+	words    []string     // reused storage for the words of a line
+	interned map[string]string
+}
+
+// section is a section of the report.
+type section uint8
+
+const (
+	sectionHeader section = iota
+	sectionLogs
+	sectionRestarts
+	sectionCheckpoints
+	sectionOther // unknown or irrelevant
+)
+
+var (
+	// The heading of a log table, which is repeated on continuation pages.
+	tableHeading  = regexp.MustCompile(`\b(ACTIVE|ARCHIVE) LOG COPY ([12]) DATA SETS?\b`)
+	pageHeading   = regexp.MustCompile(`\bPAGE:? +[0-9]+\b`)
+	columnHeading = regexp.MustCompile(`^(START ?RBA|START +(RBA|LRSN|TIME))\b.*\bEND ?(RBA|LRSN|TIME)\b`)
+	// CSQJ200I reports successful completion.
+	utilityMessage = regexp.MustCompile(`^CSQ[A-Z0-9][0-9]{3}[ADEISTW]\b`)
+)
+
+// sectionHeadings start the other sections. The last ones come from Db2, which shares its
+// log manager with MQ.
+var sectionHeadings = []struct {
+	heading string
+	section section
+}{
+	{"CONDITIONAL RESTART CONTROL RECORD", sectionRestarts},
+	{"CHECKPOINT QUEUE", sectionCheckpoints},
+	{"QUIESCE HISTORY", sectionOther},
+	{"ARCHIVE LOG COMMAND HISTORY", sectionOther},
+	{"BACKUP SYSTEM UTILITY HISTORY", sectionOther},
+}
+
+// sectionStartedBy returns the section that a line starts, if any.
+func sectionStartedBy(text string) (section, bool) {
+	if !strings.Contains(text, " HISTORY") && !strings.Contains(text, "CHECKPOINT ") && !strings.Contains(text, "CONDITIONAL ") {
+		return 0, false
+	}
+	for _, candidate := range sectionHeadings {
+		if strings.Contains(text, candidate.heading) {
+			return candidate.section, true
+		}
+	}
+	return 0, false
+}
+
+// isDecoration reports whether a line is a rule, a box, a page heading or the second line
+// of the column headings.
+func isDecoration(text string) bool {
+	return decorationChars.matchesAll(text) || text == "0" || text == "1" || text == "+" || text == "DATA SET INFORMATION" ||
+		strings.Contains(text, "PAGE") && pageHeading.MatchString(text)
+}
+
+// normalizeLine converts a line to upper case and removes its ASA control character and
+// surrounding blanks.
+func normalizeLine(line string) string {
+	line = printerControls.trim(strings.ToUpper(line))
+	if hasControlChar(line) {
+		line = line[1:]
+	}
+	return strings.TrimSpace(line)
+}
+
+// hasControlChar reports whether a line starts with an ASA control character. A leading
+// digit can also belong to an address, date or time; the length of the word decides.
+func hasControlChar(line string) bool {
+	if line == "" || !strings.ContainsRune("01+-", rune(line[0])) {
+		return false
+	}
+	word, _, _ := strings.Cut(line, " ")
+	if isAddress(word) || isDate(word) || isTime(word) {
+		return false
+	}
+	rest := word[1:]
+	return rest == "" || strings.ContainsAny(rest, "GHIJKLMNOPQRSTUVWXYZ*(=") ||
+		isAddress(rest) || isDate(rest)
+}
+
+// parseLine parses one line. A report can have 100,000 lines, so cheap string tests guard
+// the regular expressions.
+func (r *parser) parseLine(text string) error {
+	if strings.Contains(text, " LOG COPY ") {
+		if match := tableHeading.FindStringSubmatch(text); match != nil {
+			return r.openTable(match[0], match[1] == "ARCHIVE", match[2] == "2")
+		}
+	}
+	if strings.HasPrefix(text, "CSQ") {
+		if id := utilityMessage.FindString(text); id != "" {
+			return r.handleMessage(id)
+		}
+	}
+	if isDecoration(text) {
+		return nil
+	}
+	if next, ok := sectionStartedBy(text); ok {
+		return r.startSection(next)
+	}
+	switch {
+	case text[0] == '*' || strings.Contains(text, "LOG MAP OF"):
+		return r.parseHeaderLine(text)
+	case r.section == sectionLogs:
+		return r.parseLogLine(text)
+	case r.section == sectionRestarts:
+		return r.parseRestartLine(text)
+	case r.section == sectionCheckpoints:
+		return r.parseCheckpointLine(text)
+	case r.section == sectionOther && (strings.Contains(text, "DSN=") || strings.Contains(text, "STARTRBA=")):
+		return r.fail("data set listed outside the log tables")
+	}
+	return r.parseHeaderLine(text)
+}
+
+// openTable starts a log table, or resumes it on a continuation page.
+func (r *parser) openTable(heading string, archived, isCopy2 bool) error {
+	if r.table == heading && (r.section == sectionLogs || r.proseLine > 0) {
+		r.section, r.proseLine = sectionLogs, 0
+		return nil
+	}
+	if r.seen[heading] {
+		return r.fail("duplicate table " + heading + ": the input contains reports of two BSDSs")
+	}
+	if err := r.startSection(sectionLogs); err != nil {
+		return err
+	}
+	r.table, r.seen[heading] = heading, true
+	r.mayHaveLRSNs, r.sawShifted, r.sawLRSNs = true, false, false
+	copies := &r.report.Active
+	if archived {
+		copies = &r.report.Archive
+	}
+	r.logs = &copies[0]
+	if isCopy2 {
+		r.logs = &copies[1]
+	}
+	return nil
+}
+
+func (r *parser) startSection(to section) error {
+	if err := r.flush(); err != nil {
+		return err
+	}
+	r.section, r.proseLine = to, 0
+	return nil
+}
+
+// handleMessage handles a message of the utility. An error message invalidates the
+// report, except CSQJ401E (record not found) after the log tables: it is printed for a
+// BSDS that has never had a conditional restart.
+func (r *parser) handleMessage(id string) error {
+	if id == "CSQJ401E" && r.section != sectionHeader {
+		if r.section == sectionLogs || r.proseLine > 0 {
+			return r.startSection(sectionOther)
+		}
+		return nil
+	}
+	if !strings.HasSuffix(id, "I") || id == "CSQJ201I" { // UTILITY PROCESSING WAS UNSUCCESSFUL
+		return r.fail(id + ": the utility failed")
+	}
+	if id == "CSQJ200I" && r.section != sectionHeader {
+		return r.startSection(sectionOther)
+	}
+	return nil
+}
+
+// finish checks that the report is complete: it does not end inside a log table and has
+// the tables that every BSDS has.
+func (r *parser) finish() error {
+	if r.section == sectionLogs || r.proseLine > 0 && r.proseLine == r.lastNonBlank {
+		return r.fail("report is truncated in table " + r.table)
+	}
+	if err := r.flush(); err != nil {
+		return err
+	}
+	for _, heading := range []string{"ACTIVE LOG COPY 1 DATA SETS", "ARCHIVE LOG COPY 1 DATA SETS"} {
+		if !r.seen[heading] && !r.seen[strings.TrimSuffix(heading, "S")] {
+			return r.fail("missing table " + heading)
+		}
+	}
+	return r.checkWidths()
+}
+
+// checkWidths rejects addresses of different widths, which cannot come from one BSDS.
+func (r *parser) checkWidths() error {
+	rbas, lrsns := r.report.HighestWritten.width, Width(0)
+	for ref := range r.report.logs {
+		log := ref.log
+		for _, width := range []Width{log.Start.width, log.End.width} {
+			if rbas == 0 {
+				rbas = width
+			}
+			if width != rbas {
+				return &Error{log.Line, fmt.Sprintf("RBA has %d bytes, but others have %d", width, rbas)}
+			}
+		}
+		for _, width := range []Width{log.StartLRSN.width, log.EndLRSN.width} {
+			if lrsns == 0 {
+				lrsns = width
+			}
+			if width != 0 && width != lrsns {
+				return &Error{log.Line, fmt.Sprintf("LRSN has %d bytes, but others have %d", width, lrsns)}
+			}
+		}
+	}
+	return nil
+}
+
+func (r *parser) fail(text string) error { return &Error{r.lineNumber, text} }
+
+// titleLine matches the line that names the BSDS.
+var titleLine = regexp.MustCompile(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN ?= ?(\S+)`)
+
+// headerField is a value in the report header. The first occurrence wins: a group's
+// report names every member, starting with the owner of the BSDS.
+type headerField struct {
+	pattern *regexp.Regexp
+	set     func(p *Print, value []string) error
+}
+
+// separator matches the text between a label and its value.
+const separator = `[ :=-]*`
+
+var headerFields = []headerField{
+	{titleLine, func(p *Print, value []string) error { return setName(&p.DataSet, value[1]) }},
+	{regexp.MustCompile(`BELONGING TO (?:MEMBER|QUEUE MANAGER|QMGR) '([^']*)'`), func(p *Print, value []string) error { return setName(&p.Member, value[1]) }},
+	{regexp.MustCompile(`OF (?:GROUP|QSG|QUEUE[- ]SHARING GROUP) '([^']*)'`), func(p *Print, value []string) error { return setName(&p.Group, value[1]) }},
+	{regexp.MustCompile(`^BSDS VERSION` + separator + `([12])\b`), func(p *Print, value []string) error { return setNumber(&p.Version, value[1]) }},
+	{regexp.MustCompile(`\bTIME\(RAW\)`), func(p *Print, _ []string) error { p.Raw = true; return nil }},
+	{regexp.MustCompile(`\b(?:QSG|GROUP) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Print, value []string) error { return setName(&p.Group, value[1]) }},
+	{regexp.MustCompile(`\b(?:QMGR|MEMBER|QUEUE MANAGER) NAME` + separator + `([A-Z0-9@#$]{1,8})\b`), func(p *Print, value []string) error { return setName(&p.Member, value[1]) }},
+	{regexp.MustCompile(`\b(?:QMGR|MEMBER) (?:NUMBER|ID)` + separator + `([0-9]{1,3})\b`), func(p *Print, value []string) error { return setNumber(&p.Number, value[1]) }},
+	{regexp.MustCompile(`\bSYSTEM TIMESTAMP` + localTimestamp), func(p *Print, value []string) error { return setTimestamp(&p.System, value[1], value[2]) }},
+	{regexp.MustCompile(`\bUTILITY TIMESTAMP` + localTimestamp), func(p *Print, value []string) error { return setTimestamp(&p.Utility, value[1], value[2]) }},
+	{regexp.MustCompile(`\bHIGHEST RBA WRITTEN` + separator + `([0-9A-F]+)(?: +(\S+) +(\S+))?`), setHighestWritten},
+	{regexp.MustCompile(`\bHIGHEST RBA OFFLOADED` + separator + `([0-9A-F]+)`), func(p *Print, value []string) error { return setRBA(&p.HighestOffloaded, value[1]) }},
+}
+
+// localTimestamp matches a local date and time, with or without labels.
+const localTimestamp = separator + `(?:DATE` + separator + `)?([0-9.-]+) +(?:L?TIME` + separator + `)?([0-9:.]+)`
+
+// parseHeaderLine extracts the header fields in a line, if there are any.
+func (r *parser) parseHeaderLine(text string) error {
+	for _, field := range headerFields {
+		match := field.pattern.FindStringSubmatch(text)
+		if match == nil {
+			continue
+		}
+		if field.pattern == titleLine && r.report.DataSet != "" && r.report.DataSet != match[1] {
+			return r.fail("the input contains a report of a second BSDS, " + match[1])
+		}
+		if err := field.set(&r.report, match); err != nil {
+			return r.fail(err.Error())
+		}
+	}
+	return nil
+}
+
+func setHighestWritten(p *Print, value []string) error {
+	if err := setRBA(&p.HighestWritten, value[1]); err != nil || value[2] == "" {
+		return err
+	}
+	return setTimestamp(&p.WrittenAt, value[2], value[3])
+}
+
+func setName(dst *string, text string) error {
+	if *dst == "" && text != "NO NAME" && strings.Trim(text, ". ") != "" {
+		*dst = strings.TrimSpace(text)
+	}
+	return nil
+}
+
+func setNumber(dst *int, text string) error {
+	if *dst == 0 {
+		*dst, _ = strconv.Atoi(text) // the pattern allows only a few digits
+	}
+	return nil
+}
+
+func setRBA(dst *RBA, text string) error {
+	if dst.Known() {
+		return nil
+	}
+	rba, err := ParseRBA(text)
+	if err == nil {
+		*dst = rba
+	}
+	return err
+}
+
+// setTimestamp ignores an invalid timestamp, because no decision depends on it.
+func setTimestamp(dst *time.Time, date, clock string) error {
+	if at, ok := parseTimestamp(date, clock); ok && dst.IsZero() {
+		*dst = at
+	}
+	return nil
+}
+
+// parseTimestamp parses a date (2026-01-28 or 2026.028) and a time (10:16:57.81 or
+// 10:16).
+func parseTimestamp(date, clock string) (time.Time, bool) {
+	dateLayout, clockLayout := time.DateOnly, time.TimeOnly
+	if strings.Contains(date, ".") {
+		dateLayout = "2006.002"
+	}
+	if strings.Count(clock, ":") == 1 {
+		clockLayout = "15:04"
+	}
+	at, err := time.Parse(dateLayout+" "+clockLayout, date+" "+clock)
+	return at, err == nil
+}
+
+var (
+	newRestart    = regexp.MustCompile(`\bCRCR IDENTIFIER\b`)
+	restartState  = regexp.MustCompile(`\bCRCR (NOT )?ACTIVE\b|\bACTIVE CRCR\b`)
+	restartEnd    = regexp.MustCompile(`\bEND ?(RBA|LRSN)` + separator + `([0-9A-F]+)\b`)
+	checkpointRBA = regexp.MustCompile(`\b(BEGIN|START|END) ?(?:CHECKPOINT )?RBA` + separator + `([0-9A-F]+)\b`)
+	checkpointAt  = regexp.MustCompile(`\b([0-9]{4}(?:\.[0-9]{3}|-[0-9]{2}-[0-9]{2})) +([0-9:.]+)|\b([0-9]{2}:[0-9]{2}:[0-9]{2}) +([A-Z]+ +[0-9]{1,2}, +[0-9]{4})`)
+)
+
+// parseRestartLine parses a line of the conditional restart control records.
+func (r *parser) parseRestartLine(text string) error {
+	records := &r.report.Restarts
+	if newRestart.MatchString(text) || len(*records) == 0 && (restartState.MatchString(text) || restartEnd.MatchString(text)) {
+		*records = append(*records, Restart{})
+	}
+	if len(*records) == 0 {
+		return nil
+	}
+	record := &(*records)[len(*records)-1]
+	if match := restartState.FindStringSubmatch(text); match != nil {
+		record.Active = Yes
+		if match[1] != "" {
+			record.Active = No
+		}
+	}
+	for _, match := range restartEnd.FindAllStringSubmatch(text, 2) {
+		var err error
+		if match[1] == "RBA" {
+			record.EndRBA, err = ParseRBA(match[2])
+		} else {
+			record.EndLRSN, err = ParseLRSN(match[2])
+		}
+		if err != nil {
+			return r.fail(err.Error())
+		}
+	}
+	return nil
+}
+
+// parseCheckpointLine parses a line of the checkpoint queue. A repeated field starts a
+// new entry.
+func (r *parser) parseCheckpointLine(text string) error {
+	queue := &r.report.Checkpoints
+	current := func(isSet func(Checkpoint) bool) *Checkpoint {
+		if n := len(*queue); n == 0 || isSet((*queue)[n-1]) {
+			*queue = append(*queue, Checkpoint{})
+		}
+		return &(*queue)[len(*queue)-1]
+	}
+	if match := checkpointAt.FindStringSubmatch(text); match != nil {
+		at, ok := parseTimestamp(match[1], match[2])
+		if match[3] != "" {
+			var err error
+			at, err = time.Parse("15:04:05 January 2, 2006", match[3]+" "+strings.Join(strings.Fields(match[4]), " "))
+			ok = err == nil
+		}
+		if ok {
+			current(func(c Checkpoint) bool { return !c.At.IsZero() }).At = at
+		}
+	}
+	for _, match := range checkpointRBA.FindAllStringSubmatch(text, 2) {
+		rba, err := ParseRBA(match[2])
+		switch {
+		case err != nil:
+			return r.fail(err.Error())
+		case match[1] == "END":
+			current(func(c Checkpoint) bool { return c.End.Known() }).End = rba
+		default:
+			current(func(c Checkpoint) bool { return c.Start.Known() }).Start = rba
+		}
+	}
+	return nil
+}

@@ -1,0 +1,418 @@
+package bsds
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// pendingEntry is a log entry that is being parsed. Depending on the release, an entry
+// takes one or several lines: RBAs first, then times and LRSNs in either order, with
+// attributes beside any of them. Values are therefore recognized by their format.
+type pendingEntry struct {
+	log         Log
+	addresses   [4]string // start RBA, end RBA, start LRSN, end LRSN
+	count       int       // number of addresses
+	namePos     int       // count+1 when the name was read; 0 before that
+	nameLine    int
+	shifted     bool // its RBAs were first parsed as the LRSNs of the previous entry
+	times       []time.Time
+	pendingDate string // a date whose time has not been read yet
+	saved       struct {
+		created   time.Time
+		timeCount int
+	} // state before the third address
+}
+
+var (
+	// A line of only words is a remark on the table, for example that it is empty.
+	proseLine      = regexp.MustCompile(`^[* ]*[A-Z]{2,}([ ,:.]+[A-Z]+)+[* .]*$`)
+	emptyTableLine = regexp.MustCompile(`^[* ]*(NONE|EMPTY|(THERE ARE )?NO [A-Z ]+)[* .]*$`)
+	spacedEquals   = regexp.MustCompile(`\s*=\s*`)
+	negatedKeyword = regexp.MustCompile(`\bNOT[ -](REUSABLE|CATALOGU?ED)\b`)
+)
+
+// bareLabels may precede their value without an equals sign.
+var bareLabels = map[string]bool{"STARTRBA": true, "ENDRBA": true, "STARTLRSN": true, "STRTLRSN": true, "ENDLRSN": true, "STATUS": true}
+
+// addressIndex maps a label to an index in pendingEntry.addresses.
+var addressIndex = map[string]int{"STARTRBA": 0, "ENDRBA": 1, "STARTLRSN": 2, "STRTLRSN": 2, "ENDLRSN": 3}
+
+func (r *parser) parseLogLine(text string) error {
+	hasEquals := strings.Contains(text, "=")
+	if !hasEquals && strings.HasPrefix(text, "START") && columnHeading.MatchString(text) {
+		r.mayHaveLRSNs = strings.Contains(text, "LRSN")
+		return nil
+	}
+	// DSNJU004 prints these words in place of the RBAs of an unused active log.
+	if rest, unused := strings.CutPrefix(text, "EMPTY DATA SET"); unused && hasEquals {
+		if err := r.flush(); err != nil {
+			return err
+		}
+		r.current().log.Status, text = New, rest
+	}
+	if hasEquals && (strings.Contains(text, " =") || strings.Contains(text, "= ")) {
+		text = spacedEquals.ReplaceAllString(text, "=")
+	}
+	if strings.Contains(text, "NOT") {
+		text = negatedKeyword.ReplaceAllString(text, "NOT$1")
+	}
+	r.words = wordSeparators.appendFields(text, r.words[:0])
+	words := r.words
+	if !hasEquals && !digits.matchesAny(text) && !slices.ContainsFunc(words, isKeyword) {
+		switch {
+		case emptyTableLine.MatchString(text):
+			return r.startSection(sectionOther)
+		case proseLine.MatchString(text):
+			err := r.startSection(sectionOther)
+			r.proseLine = r.lineNumber
+			return err
+		}
+	}
+	return r.parseWords(words, hasEquals && (strings.Contains(text, "DSN=") || strings.Contains(text, "DSNAME=")))
+}
+
+// parseWords parses the words of a line in a log table.
+func (r *parser) parseWords(words []string, lineHasName bool) error {
+	label := ""
+	for _, word := range words {
+		word = strings.Trim(word, "/") // separates the RBA, time and LRSN of a column
+		name, value, found := strings.Cut(word, "=")
+		switch {
+		case found:
+			label, word = name, value
+		case bareLabels[word]:
+			label = word
+			continue
+		}
+		if err := r.parseWord(label, word, lineHasName); err != nil {
+			return err
+		}
+		label = ""
+	}
+	return nil
+}
+
+func isKeyword(word string) bool { return bareLabels[word] || keywordSetters[word] != nil }
+
+// parseWord parses one value. label is empty if the value has none.
+func (r *parser) parseWord(label, value string, lineHasName bool) error {
+	switch index, ok := addressIndex[label]; {
+	case ok:
+		return r.addLabelledAddress(index, value)
+	case label != "":
+		return r.parseAttribute(label, value)
+	case isAddress(value):
+		return r.addAddress(value, lineHasName)
+	case isPlaceholder(value):
+		return nil
+	case r.entry == nil:
+		return r.fail(strconv.Quote(value) + " is outside a log entry")
+	case isDate(value):
+		r.entry.addDate(value)
+		return nil
+	case isTime(value):
+		r.entry.addTime(value)
+		return nil
+	}
+	if set := keywordSetters[value]; set != nil {
+		set(&r.entry.log)
+		return nil
+	}
+	return r.fail("unexpected " + strconv.Quote(value) + " in a log entry")
+}
+
+// addLabelledAddress stores a labelled address. A second STARTRBA starts the next entry.
+func (r *parser) addLabelledAddress(index int, value string) error {
+	if isPlaceholder(value) {
+		return nil
+	}
+	if !isAddress(value) {
+		return r.fail(strconv.Quote(value) + " is not a valid RBA or LRSN")
+	}
+	if index == 0 && r.entry != nil && r.entry.addresses[0] != "" {
+		if err := r.flush(); err != nil {
+			return err
+		}
+	}
+	e := r.current()
+	if e.addresses[index] != "" {
+		return r.fail("duplicate RBA or LRSN in one entry")
+	}
+	e.addresses[index] = value
+	e.count++
+	return nil
+}
+
+// addAddress stores an unlabelled address in the current entry, or starts a new one.
+// LRSNs follow the RBAs if the table has them, but addresses on the line of a second data
+// set name belong to that data set.
+func (r *parser) addAddress(value string, lineHasName bool) error {
+	if e := r.entry; e != nil && (e.count == 4 || e.count == 2 && !r.mayHaveLRSNs || lineHasName && e.namePos > 0 && e.nameLine < r.lineNumber) {
+		if err := r.flush(); err != nil {
+			return err
+		}
+	}
+	e := r.current()
+	if e.addresses[e.count] != "" {
+		return r.fail("entry mixes labelled and unlabelled addresses")
+	}
+	if e.count == 2 {
+		e.saveState()
+	}
+	e.addresses[e.count] = value
+	e.count++
+	return nil
+}
+
+// current returns the pending entry, starting one if necessary.
+func (r *parser) current() *pendingEntry {
+	if r.entry == nil {
+		r.entryBuf = pendingEntry{log: Log{Line: r.lineNumber}, times: r.entryBuf.times[:0]}
+		r.entry = &r.entryBuf
+	}
+	return r.entry
+}
+
+// attributeSetters handle the NAME=value attributes of a log data set. Other attributes,
+// such as the password, are ignored.
+var attributeSetters = map[string]func(e *pendingEntry, value string) bool{
+	"STATUS":     func(e *pendingEntry, value string) bool { return e.parseStatus(value) },
+	"VOL":        func(e *pendingEntry, value string) bool { e.log.Volume = value; return true },
+	"VOLUME":     func(e *pendingEntry, value string) bool { e.log.Volume = value; return true },
+	"COPY1VOL":   func(e *pendingEntry, value string) bool { e.log.Volume = value; return true },
+	"COPY2VOL":   func(e *pendingEntry, value string) bool { e.log.Volume = value; return true },
+	"UNIT":       func(e *pendingEntry, value string) bool { e.log.Unit = value; return true },
+	"CATALOGUED": func(e *pendingEntry, value string) bool { return e.parseCatalogued(value) },
+	"CATALOGED":  func(e *pendingEntry, value string) bool { return e.parseCatalogued(value) },
+	"CATALOG":    func(e *pendingEntry, value string) bool { return e.parseCatalogued(value) },
+	"CATLG":      func(e *pendingEntry, value string) bool { return e.parseCatalogued(value) },
+	"DATE":       func(e *pendingEntry, value string) bool { e.addDate(value); return true },
+	"LTIME":      func(e *pendingEntry, value string) bool { e.setCreated(value); return true },
+}
+
+// keywordSetters handle keywords that appear without a label.
+var keywordSetters = map[string]func(*Log){
+	"NEW":           func(log *Log) { log.setStatus(New) },
+	"REUSABLE":      func(log *Log) { log.setStatus(Reusable) },
+	"NOTREUSABLE":   func(log *Log) { log.setStatus(NotReusable) },
+	"STOPPED":       func(log *Log) { log.Status = Stopped },
+	"TRUNCATED":     func(log *Log) { log.Truncated = true },
+	"CATALOGUED":    func(log *Log) { log.Catalogued = Yes },
+	"CATALOGED":     func(log *Log) { log.Catalogued = Yes },
+	"NOTCATALOGUED": func(log *Log) { log.Catalogued = No },
+	"NOTCATALOGED":  func(log *Log) { log.Catalogued = No },
+}
+
+// setStatus sets the status. Several can be printed: STOPPED overrides all
+// others, and "NEW, REUSABLE" is NEW.
+func (l *Log) setStatus(status Status) {
+	if l.Status != Stopped && (l.Status != New || status != Reusable) {
+		l.Status = status
+	}
+}
+
+func (r *parser) parseAttribute(label, value string) error {
+	if label == "DSN" || label == "DSNAME" {
+		return r.parseName(value)
+	}
+	set := attributeSetters[label]
+	if label == "VOL" || label == "UNIT" || label == "VOLUME" || strings.HasPrefix(label, "COPY") {
+		value = r.intern(value)
+	}
+	if set == nil || isPlaceholder(value) {
+		return nil
+	}
+	if r.entry == nil {
+		return r.fail(label + " is outside a log entry")
+	}
+	if !set(r.entry, value) {
+		return r.fail("unknown " + label + " value " + strconv.Quote(value))
+	}
+	return nil
+}
+
+// parseName sets the data set name. A second name starts the next entry. If the addresses
+// below the first name were parsed as its LRSNs, they are really the RBAs of the second:
+// the table has LRSN columns, but the first entry has no LRSNs.
+func (r *parser) parseName(value string) error {
+	value = strings.Trim(value, "'")
+	if !isDataSetName(value) {
+		return r.fail(strconv.Quote(value) + " is not a valid data set name")
+	}
+	if e := r.entry; e != nil && e.namePos > 0 {
+		next := e.split(r.lineNumber)
+		r.sawShifted = r.sawShifted || next.shifted
+		if err := r.flush(); err != nil {
+			return err
+		}
+		r.entry = next
+	}
+	e := r.current()
+	e.log.DataSet, e.namePos, e.nameLine = strings.Clone(value), e.count+1, r.lineNumber
+	return nil
+}
+
+// saveState records the entry's state before its third address, for split.
+func (e *pendingEntry) saveState() {
+	if e.pendingDate != "" {
+		e.setCreated("00:00")
+	}
+	e.saved.created, e.saved.timeCount = e.log.Created, len(e.times)
+	e.log.Created = time.Time{}
+}
+
+// split returns the next entry, whose name has just been read. In layouts that print the
+// name below the RBAs, everything from the third address on moves to the new entry.
+func (e *pendingEntry) split(line int) *pendingEntry {
+	next := &pendingEntry{log: Log{Line: line}}
+	if e.namePos != 3 || e.count != 4 || e.nameLine == e.log.Line {
+		return next
+	}
+	next.shifted = true
+	next.addresses[0], next.addresses[1], next.count = e.addresses[2], e.addresses[3], 2
+	e.addresses[2], e.addresses[3], e.count = "", "", 2
+	next.pendingDate, e.pendingDate = e.pendingDate, ""
+	next.log.Created, e.log.Created = e.log.Created, time.Time{}
+	e.times, next.times = e.times[:e.saved.timeCount], e.times[e.saved.timeCount:]
+	return next
+}
+
+func (e *pendingEntry) parseStatus(value string) bool {
+	set := keywordSetters[value]
+	if set == nil || strings.Contains(value, "CATALOG") {
+		return false
+	}
+	set(&e.log)
+	return true
+}
+
+func (e *pendingEntry) parseCatalogued(value string) bool {
+	switch value {
+	case "YES", "Y":
+		e.log.Catalogued = Yes
+	case "NO", "N":
+		e.log.Catalogued = No
+	default:
+		return false
+	}
+	return true
+}
+
+// addDate stores a date whose time may follow. If none does, it is the creation date,
+// whose time is on the next line.
+func (e *pendingEntry) addDate(value string) {
+	if e.pendingDate != "" {
+		e.setCreated("00:00")
+	}
+	e.pendingDate = value
+}
+
+// addTime stores a time. A time with seconds is a start or end time; one without is the
+// creation time.
+func (e *pendingEntry) addTime(value string) {
+	if strings.Count(value, ":") == 1 {
+		e.setCreated(value)
+		return
+	}
+	if at, ok := parseTimestamp(e.pendingDate, value); ok {
+		e.times = append(e.times, at)
+	}
+	e.pendingDate = ""
+}
+
+func (e *pendingEntry) setCreated(value string) {
+	day := e.pendingDate
+	if earlier := cmp.Or(e.log.Created, e.saved.created); day == "" && !earlier.IsZero() {
+		day = earlier.Format("2006.002")
+	}
+	if at, ok := parseTimestamp(day, value); ok {
+		e.log.Created = at.Truncate(time.Minute)
+	}
+	e.pendingDate = ""
+}
+
+// flush validates the pending entry and appends it to the current table.
+func (r *parser) flush() error {
+	e := r.entry
+	if e == nil {
+		return nil
+	}
+	r.entry = nil
+	problem := e.finish()
+	r.sawLRSNs = r.sawLRSNs || e.log.StartLRSN.Known() || e.log.EndLRSN.Known()
+	switch {
+	case problem != "":
+	case e.shifted && e.log.Status == New:
+		problem = "entry " + e.log.DataSet + " has status NEW but also an RBA range"
+	case r.sawShifted && r.sawLRSNs:
+		problem = "ambiguous layout: addresses could be the LRSNs of one data set or the RBAs of the next"
+	}
+	if problem != "" {
+		return &Error{e.log.Line, problem}
+	}
+	*r.logs = append(*r.logs, e.log)
+	return nil
+}
+
+// finish fills in e.log and describes the problem with it, or returns "".
+func (e *pendingEntry) finish() string {
+	if e.pendingDate != "" {
+		e.setCreated("00:00")
+	}
+	log := &e.log
+	log.Created = cmp.Or(log.Created, e.saved.created)
+	for i, dst := range []*address{&log.Start.address, &log.End.address, &log.StartLRSN.address, &log.EndLRSN.address} {
+		if e.addresses[i] != "" {
+			*dst, _ = parseAddress("", e.addresses[i]) // already checked by isAddress
+		}
+	}
+	if len(e.times) > 0 {
+		log.StartTime = e.times[0]
+	}
+	if len(e.times) > 1 {
+		log.EndTime = e.times[1]
+	}
+	if log.Truncated && log.Status == "" {
+		log.Status = Truncated
+	}
+	return log.problem()
+}
+
+// problem describes a missing or contradictory value, or returns "".
+func (l Log) problem() string {
+	switch order, ok := l.Start.Compare(l.End); {
+	case l.DataSet == "":
+		return "entry has no data set name"
+	case l.Start.Known() != l.End.Known() || !l.Start.Known() && l.Status != New:
+		return "entry " + l.DataSet + " is missing an RBA"
+	case l.Start.Known() && !ok:
+		return "the RBAs of " + l.DataSet + " have different widths"
+	case l.Start.Known() && order > 0:
+		return "the log in " + l.DataSet + " ends before it begins"
+	}
+	switch order, ok := l.StartLRSN.Compare(l.EndLRSN); {
+	case l.StartLRSN.Known() && l.EndLRSN.Known() && !ok:
+		return "the LRSNs of " + l.DataSet + " have different widths"
+	case ok && order > 0 && !l.EndLRSN.Zero():
+		return "the log in " + l.DataSet + " ends before it begins"
+	}
+	return ""
+}
+
+// isDataSetName reports whether name consists of dot-separated qualifiers of up to 8
+// characters and is at most 44 characters long.
+func isDataSetName(name string) bool {
+	if len(name) > 44 {
+		return false
+	}
+	for qualifier := range strings.SplitSeq(name, ".") {
+		if qualifier == "" || len(qualifier) > 8 || !qualifierChars.matchesAll(qualifier) || invalidFirstChars[qualifier[0]] {
+			return false
+		}
+	}
+	return true
+}

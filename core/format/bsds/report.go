@@ -1,0 +1,97 @@
+package bsds
+
+import (
+	"strconv"
+	"time"
+)
+
+// Copies is the maximum number of log copies (TWOACTV, TWOARCH).
+const Copies = 2
+
+// Report is the CSQJU004 report of one BSDS. Times are as printed: GMT unless the field
+// says local, or raw clock values if Raw is set.
+type Print /*rename:Print:Report*/ struct {
+	DataSet string // name of the BSDS
+	Version int    // 1 (six-byte addresses) or 2 (eight-byte); 0 if not printed
+	Raw     bool   // printed with TIME(RAW)
+	Group   string // queue-sharing group; empty if none or not printed
+	Member  string // queue manager; empty if not printed
+	Number  int    // member number within the group; 0 if not printed
+
+	System  time.Time // last update of the BSDS, in local time
+	Utility time.Time // last change by CSQJU003, in local time
+
+	HighestWritten   RBA
+	WrittenAt        time.Time
+	HighestOffloaded RBA
+
+	Active  [Copies][]Log // copies 1 and 2, in report order
+	Archive [Copies][]Log // copies 1 and 2, in report order
+
+	Restarts    []Restart    // conditional restart control records
+	Checkpoints []Checkpoint // checkpoint queue
+}
+
+// Log is a log data set in the inventory, or one volume of it.
+type Log struct {
+	DataSet            string
+	Start, End         RBA
+	StartLRSN, EndLRSN LRSN
+	StartTime, EndTime time.Time
+	Created            time.Time // when the entry was created, in local time, to the minute
+	Status             Status    // active logs only
+	Truncated          bool      // an active log that ended before it was full
+	Volume, Unit       string    // archive logs only
+	Catalogued         YesNo     // archive logs only
+	Line               int       // first line of the entry, from 1; 0 if it was not parsed from a report
+}
+
+// YesNo is an optional boolean. The zero value is unknown.
+type YesNo uint8
+
+// Values of YesNo.
+const (
+	Unknown YesNo = iota
+	No
+	Yes
+)
+
+// String returns "YES", "NO" or "".
+func (a YesNo) String() string { return [...]string{"", "NO", "YES"}[min(a, Yes)] }
+
+// Status is the state of an active log data set. The zero value is unknown. A log that
+// ARCHIVE LOG or an error ended early is truncated. TRUNCATED is printed alone or beside
+// another state; [Log.Truncated] is set in both cases.
+type Status string
+
+// The states of an active log data set (manual topic csqsaw0369).
+const (
+	New         Status = "NEW"
+	Reusable    Status = "REUSABLE"
+	NotReusable Status = "NOT REUSABLE"
+	Stopped     Status = "STOPPED"
+	Truncated   Status = "TRUNCATED" // printed without one of the others
+)
+
+// Restart is a conditional restart control record. It applies to every restart until one
+// completes or the record is cancelled or replaced.
+type Restart struct {
+	Active  YesNo
+	EndRBA  RBA
+	EndLRSN LRSN
+}
+
+// Checkpoint is an entry in the checkpoint queue.
+type Checkpoint struct {
+	Start, End RBA
+	At         time.Time
+}
+
+// Error is a parse error in a report.
+type Error struct {
+	Line int // from 1
+	Text string
+}
+
+// Error returns "line n: text".
+func (e *Error) Error() string { return "line " + strconv.Itoa(e.Line) + ": " + e.Text }

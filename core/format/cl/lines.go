@@ -1,0 +1,176 @@
+package cl
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// position is a 1-based position in the source text.
+type position struct{ line, column int }
+
+// logicalLine is the text of one command, with continuation lines joined and each comment
+// replaced by a blank. at[i] is the source position of text[i].
+type logicalLine struct {
+	text []rune
+	at   []position
+	end  position
+}
+
+// lineJoiner joins physical lines into logical ones.
+type lineJoiner struct {
+	done      []logicalLine
+	current   logicalLine
+	inQuotes  bool
+	inComment bool
+	afterStar bool // the previous comment character was an asterisk
+	// start of the open string or comment
+	opened     position
+	skipIndent bool // the previous line ended in +
+	continued  bool // the previous line ended in + or -
+}
+
+// joinLines splits text into logical lines. A line that ends in + continues at the first
+// non-blank character of the next line; one that ends in - continues at its first column.
+// This also applies inside quotes (CL Programming, "Continuing commands").
+func joinLines(text string) ([]logicalLine, error) {
+	if !utf8.ValidString(text) {
+		return nil, &Error{1, 1, "invalid UTF-8"}
+	}
+	var j lineJoiner
+	for i, line := range strings.Split(text, "\n") {
+		if err := j.add([]rune(strings.TrimSuffix(line, "\r")), i+1); err != nil {
+			return nil, err
+		}
+	}
+	if j.continued {
+		return nil, &Error{j.current.end.line, j.current.end.column, "missing continuation line"}
+	}
+	return j.done, nil
+}
+
+func (j *lineJoiner) add(line []rune, lineNumber int) error {
+	for i, c := range line {
+		if c != '\t' && (c < ' ' || 0x7f <= c && c <= 0x9f || c == '\u2028' || c == '\u2029') {
+			return &Error{lineNumber, i + 1, "unexpected control character"}
+		}
+	}
+	start := 0
+	for j.skipIndent && start < len(line) && isBlank(line[start]) {
+		start++
+	}
+	body, sign := cutContinuation(line)
+	j.skipIndent, j.continued = sign == '+', sign != 0
+	tail := j.scan(body, min(start, len(body)), lineNumber)
+	if sign == 0 {
+		if rest, found := signBeforeComment(body, tail); found && !j.inQuotes && !j.inComment {
+			j.skipIndent, j.continued = body[rest] == '+', true
+			j.truncate(position{lineNumber, rest + 1})
+		}
+	}
+	j.current.end = position{lineNumber, len(line) + 1}
+	if j.continued {
+		return nil
+	}
+	return j.finish()
+}
+
+// finish ends a logical line. An open string or comment is an error, as in CL.
+func (j *lineJoiner) finish() error {
+	switch {
+	case j.inQuotes:
+		return &Error{j.opened.line, j.opened.column, "unterminated string"}
+	case j.inComment:
+		return &Error{j.opened.line, j.opened.column, "unterminated comment"}
+	}
+	j.done = append(j.done, j.current)
+	j.current = logicalLine{}
+	return nil
+}
+
+// cutContinuation removes a trailing + or - and the blanks after it.
+func cutContinuation(line []rune) (body []rune, sign rune) {
+	end := len(line)
+	for end > 0 && isBlank(line[end-1]) {
+		end--
+	}
+	if end > 0 && (line[end-1] == '+' || line[end-1] == '-') {
+		return line[:end-1], line[end-1]
+	}
+	return line, 0
+}
+
+// signBeforeComment returns the index of a + or - that precedes a trailing comment. tail
+// is the start of that comment, or -1 if there is none.
+func signBeforeComment(line []rune, tail int) (int, bool) {
+	if tail < 0 {
+		return 0, false
+	}
+	end := tail
+	for end > 0 && isBlank(line[end-1]) {
+		end--
+	}
+	if end == 0 || line[end-1] != '+' && line[end-1] != '-' {
+		return 0, false
+	}
+	return end - 1, true
+}
+
+// truncate removes the characters added at or after from.
+func (j *lineJoiner) truncate(from position) {
+	for n := len(j.current.at); n > 0; n-- {
+		if at := j.current.at[n-1]; at.line != from.line || at.column < from.column {
+			j.current.text, j.current.at = j.current.text[:n], j.current.at[:n]
+			return
+		}
+	}
+	j.current.text, j.current.at = nil, nil
+}
+
+// scan appends the characters of a line, replacing each comment by a blank. It returns
+// the start of the line's trailing comments, or -1.
+func (j *lineJoiner) scan(line []rune, start, lineNumber int) (tail int) {
+	tail = -1
+	for i := start; i < len(line); i++ {
+		here := position{lineNumber, i + 1}
+		switch {
+		case j.inComment:
+			j.inComment, j.afterStar = !j.afterStar || line[i] != '/', line[i] == '*'
+			continue
+		case !j.inQuotes && j.opensComment(line, i):
+			j.inComment, j.afterStar, j.opened = true, false, here
+			j.put(' ', here)
+			if tail < 0 {
+				tail = i
+			}
+			i++
+			continue
+		case line[i] == '\'':
+			j.inQuotes, j.opened = !j.inQuotes, here
+		}
+		if j.inQuotes || !isBlank(line[i]) {
+			tail = -1
+		}
+		j.put(line[i], here)
+	}
+	return tail
+}
+
+// opensComment distinguishes /* from the qualifier in LIB/*ALL. After a name, it opens a
+// comment only if a blank or a second asterisk follows (CL Programming, "Writing comments
+// in CL procedures").
+func (j *lineJoiner) opensComment(line []rune, i int) bool {
+	if line[i] != '/' || i+1 >= len(line) || line[i+1] != '*' {
+		return false
+	}
+	if n := len(j.current.text); n > 0 && (isNameChar(j.current.text[n-1]) || j.current.text[n-1] == '"') {
+		return i+2 >= len(line) || isBlank(line[i+2]) || line[i+2] == '*'
+	}
+	return true
+}
+
+func (j *lineJoiner) put(c rune, at position) {
+	j.current.text = append(j.current.text, c)
+	j.current.at = append(j.current.at, at)
+}
+
+func isBlank(c rune) bool { return c == ' ' || c == '\t' }

@@ -1,0 +1,312 @@
+package cl
+
+import (
+	"strings"
+)
+
+const (
+	maxDepth  = 64    // nesting of parentheses; CL itself allows far less
+	maxLength = 32702 // characters per command ("Command length" in the CL reference)
+)
+
+// Parse parses exactly one command, optionally surrounded by comments and blank lines.
+// Anything else, in particular a second command, is an [*Error].
+func Parse(text string) (Command, error) {
+	lines, err := commandLines(text)
+	if err != nil {
+		return Command{}, err
+	}
+	switch len(lines) {
+	case 0:
+		return Command{}, &Error{1, 1, "no command found"}
+	case 1:
+		return parseLine(lines[0])
+	}
+	second := parser{logicalLine: lines[1]}
+	second.skipBlanks()
+	return Command{}, second.fail("unexpected second command")
+}
+
+// ParseScript parses one command per logical line, skipping blank lines and comments. The
+// error is an [*Error].
+func ParseScript(text string) ([]Command, error) {
+	lines, err := commandLines(text)
+	if err != nil {
+		return nil, err
+	}
+	var commands []Command
+	for _, line := range lines {
+		command, err := parseLine(line)
+		if err != nil {
+			return nil, err
+		}
+		commands = append(commands, command)
+	}
+	return commands, nil
+}
+
+// commandLines returns the logical lines that are not blank.
+func commandLines(text string) ([]logicalLine, error) {
+	lines, err := joinLines(text)
+	if err != nil {
+		return nil, err
+	}
+	var nonBlank []logicalLine
+	for _, line := range lines {
+		if strings.Trim(string(line.text), " \t") != "" {
+			nonBlank = append(nonBlank, line)
+		}
+	}
+	return nonBlank, nil
+}
+
+// parser parses one logical line.
+type parser struct {
+	logicalLine
+	pos int
+}
+
+func parseLine(line logicalLine) (Command, error) {
+	r := parser{logicalLine: line}
+	if len(line.text) > maxLength {
+		return Command{}, r.fail("command is longer than 32702 characters")
+	}
+	command, err := r.labelAndName()
+	for err == nil && r.skipSeparator() {
+		var param Param
+		if param, err = r.param(); err != nil {
+			break
+		}
+		if problem := command.add(param); problem != "" {
+			err = r.fail(problem)
+		}
+	}
+	if err == nil && r.pos < len(r.text) {
+		err = r.fail("missing blank between parameters")
+	}
+	if err != nil {
+		return Command{}, err
+	}
+	return command, nil
+}
+
+// add appends a parameter, or describes why it is not allowed: positional parameters must
+// come first, and keywords must be unique (CL, "Parameter values in positional form").
+func (c *Command) add(param Param) (problem string) {
+	if param.Keyword == "" {
+		if n := len(c.Params); n > 0 && c.Params[n-1].Keyword != "" {
+			return "positional parameter after a keyword parameter"
+		}
+	} else if _, duplicate := c.Get(param.Keyword); duplicate {
+		return "duplicate keyword " + param.Keyword
+	}
+	c.Params = append(c.Params, param)
+	return ""
+}
+
+// labelAndName parses the optional label and the command name.
+func (r *parser) labelAndName() (command Command, err error) {
+	r.skipBlanks()
+	if r.peek() == '?' {
+		return command, r.fail("prompting requires an interactive session")
+	}
+	first, err := r.word(':')
+	if err != nil {
+		return command, err
+	}
+	if r.peek() == ':' {
+		if CheckName(first) != nil {
+			return command, r.fail("invalid label")
+		}
+		command.Label = first
+		r.pos++
+		r.skipBlanks()
+		if first, err = r.word(0); err != nil {
+			return command, err
+		}
+	}
+	parts := splitQualified(first)
+	command.Name = parts[len(parts)-1]
+	if len(parts) > 1 {
+		command.Library = parts[0]
+	}
+	if len(parts) > 2 || CheckName(command.Name) != nil || len(parts) == 2 && !isLibrary(command.Library) {
+		return command, r.fail("invalid command name")
+	}
+	return command, nil
+}
+
+func isLibrary(name string) bool {
+	return CheckName(name) == nil || strings.HasPrefix(name, "*") && isKeyword(name[1:])
+}
+
+// param parses KEYWORD(values), a word, a quoted string or a list.
+func (r *parser) param() (Param, error) {
+	value, err := r.value(0)
+	if err != nil {
+		return Param{}, err
+	}
+	switch value.Kind {
+	case Keyed:
+		if !isKeyword(value.Text) {
+			return Param{}, r.fail("invalid parameter keyword")
+		}
+		return Param{Keyword: value.Text, Values: value.Values}, nil
+	case List:
+		return Param{Values: value.Values}, nil
+	default:
+		return Param{Values: []Value{value}}, nil
+	}
+}
+
+// peek returns the next character, or 0 at the end.
+func (r *parser) peek() rune {
+	if r.pos < len(r.text) {
+		return r.text[r.pos]
+	}
+	return 0
+}
+
+func (r *parser) skipBlanks() {
+	for r.pos < len(r.text) && isBlank(r.text[r.pos]) {
+		r.pos++
+	}
+}
+
+// skipSeparator skips blanks and reports whether there were any and more text follows.
+func (r *parser) skipSeparator() bool {
+	start := r.pos
+	r.skipBlanks()
+	return r.pos > start && r.pos < len(r.text)
+}
+
+// fail returns an error at the current position.
+func (r *parser) fail(text string) error {
+	at := r.end
+	if r.pos < len(r.at) {
+		at = r.at[r.pos]
+	}
+	return &Error{at.line, at.column, text}
+}
+
+// value parses one value. depth is the number of enclosing parentheses.
+func (r *parser) value(depth int) (Value, error) {
+	switch c := r.peek(); {
+	case depth > maxDepth:
+		return Value{}, r.fail("parentheses are nested too deeply")
+	case c == '(':
+		values, err := r.list(depth)
+		return Value{Kind: List, Values: values}, err
+	case c == '\'':
+		text, err := r.quoted()
+		return Value{Kind: Text, Text: text}, err
+	}
+	word, err := r.word(0)
+	switch {
+	case err != nil:
+		return Value{}, err
+	case word == "X" && r.peek() == '\'':
+		return r.hex()
+	case r.peek() == '(' && isKeyword(strings.TrimPrefix(word, "%")):
+		values, err := r.list(depth)
+		return Value{Kind: Keyed, Text: word, Values: values}, err
+	}
+	return Value{Kind: Word, Text: word}, nil
+}
+
+// list parses ( value ... ). Values are separated by blanks, which are optional next to a
+// parenthesis.
+func (r *parser) list(depth int) ([]Value, error) {
+	open := r.pos
+	r.pos++
+	var values []Value
+	for {
+		separated := r.skipSeparator()
+		switch c := r.peek(); {
+		case c == 0:
+			r.pos = open
+			return nil, r.fail("missing closing parenthesis")
+		case c == ')':
+			r.pos++
+			return values, nil
+		case len(values) > 0 && !separated && c != '(' && r.text[r.pos-1] != ')':
+			return nil, r.fail("missing blank between values")
+		}
+		value, err := r.value(depth + 1)
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, value)
+	}
+}
+
+// quoted parses a quoted string, in which a doubled quote stands for one.
+func (r *parser) quoted() (string, error) {
+	open := r.pos
+	var b strings.Builder
+	for r.pos++; r.pos < len(r.text); r.pos++ {
+		if r.text[r.pos] != '\'' {
+			b.WriteRune(r.text[r.pos])
+			continue
+		}
+		if r.pos++; r.peek() != '\'' {
+			return b.String(), nil
+		}
+		b.WriteByte('\'')
+	}
+	r.pos = open
+	return "", r.fail("unterminated string")
+}
+
+func (r *parser) hex() (Value, error) {
+	digits, err := r.quoted()
+	if err != nil {
+		return Value{}, err
+	}
+	digits = strings.ToUpper(digits)
+	if len(digits)%2 != 0 || strings.Trim(digits, "0123456789ABCDEF") != "" {
+		return Value{}, r.fail("expected pairs of hexadecimal digits")
+	}
+	return Value{Kind: Hex, Text: digits}, nil
+}
+
+// word parses a word up to stop or the first non-word character, converting text outside
+// double quotes to upper case.
+func (r *parser) word(stop rune) (string, error) {
+	start := r.pos
+	var b strings.Builder
+	for c := r.peek(); c == '"' || c != stop && isWordChar(c); c = r.peek() {
+		if c != '"' {
+			b.WriteRune(upperASCII(c))
+			r.pos++
+			continue
+		}
+		name, err := r.quotedName()
+		if err != nil {
+			return "", err
+		}
+		b.WriteString(name)
+	}
+	if !isWord(b.String()) {
+		r.pos = start
+		return "", r.fail("expected a value or name")
+	}
+	return b.String(), nil
+}
+
+// quotedName parses a name in double quotes and removes the quotes if they are
+// unnecessary.
+func (r *parser) quotedName() (string, error) {
+	for end := r.pos + 1; end < len(r.text); end++ {
+		if r.text[end] != '"' {
+			continue
+		}
+		name := string(r.text[r.pos : end+1])
+		if CheckName(name) != nil {
+			return "", r.fail("invalid name in double quotes")
+		}
+		r.pos = end + 1
+		return normalizeName(name), nil
+	}
+	return "", r.fail("unterminated name in double quotes")
+}

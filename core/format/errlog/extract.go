@@ -1,0 +1,160 @@
+package errlog
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+const extentLength = len("S0000104.LOG")
+
+// Extent returns the extent named in the record's text or inserts. It returns an error,
+// rather than guess, if there is none or more than one. A name split across two lines is
+// not recognized.
+func (r Record) Extent() (string, error) {
+	names := appendExtents(nil, r.Text)
+	for _, insert := range r.Comment {
+		names = appendExtents(names, insert)
+	}
+	switch len(names) {
+	case 0:
+		return "", fmt.Errorf("%s names no extent", r.ID)
+	case 1:
+		return names[0], nil
+	}
+	return "", fmt.Errorf("%s is ambiguous: it names %s", r.ID, strings.Join(names, " and "))
+}
+
+// appendExtents appends the extent names in text that are not yet in names. Extents that
+// start with R are ignored because they hold no log data.
+func appendExtents(names []string, text string) []string {
+	for i := 0; i+extentLength <= len(text); i++ {
+		if text[i]|0x20 != 's' {
+			continue
+		}
+		name := text[i : i+extentLength]
+		if !isExtentName(name) || !isWholeWord(text, i, extentLength) {
+			continue
+		}
+		if name = strings.ToUpper(name); !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func isExtentName(name string) bool {
+	for _, c := range []byte(name[1:8]) {
+		if !isDigit(c) {
+			return false
+		}
+	}
+	return strings.EqualFold(name[8:], ".LOG")
+}
+
+// isNameByte reports whether c can be part of a queue manager name.
+func isNameByte(c byte) bool { return isLetter(c) || isDigit(c) || strings.IndexByte("._/%", c) >= 0 }
+
+// isWholeWord reports whether text[at:at+n] is a complete name rather than part of a
+// longer one. A following period belongs to the name only if the name continues after it.
+func isWholeWord(text string, at, n int) bool {
+	if at > 0 && isNameByte(text[at-1]) {
+		// In a double-byte encoding, the second byte of a character can look like a
+		// letter.
+		if at < 2 || text[at-2] < 0x80 || utf8.ValidString(text) {
+			return false
+		}
+	}
+	rest := text[at+n:]
+	switch {
+	case rest == "" || !isNameByte(rest[0]):
+		return true
+	case rest[0] != '.':
+		return false
+	}
+	return len(rest) == 1 || !isNameByte(rest[1])
+}
+
+func containsWord(text, name string) bool {
+	for at := 0; name != ""; {
+		n := strings.Index(text[at:], name)
+		if n < 0 {
+			return false
+		}
+		if isWholeWord(text, at+n, len(name)) {
+			return true
+		}
+		at += n + 1
+	}
+	return false
+}
+
+// owner is the queue manager that a record belongs to.
+type owner uint8
+
+const (
+	ownerUnknown owner = iota
+	ownerSelf
+	ownerOther
+)
+
+// owner determines whether the record belongs to queueManager. If the record has no queue
+// manager field, the inserts and text are searched for the name.
+func (r *Record) owner(queueManager string) owner {
+	switch {
+	case r.QueueManager == queueManager:
+		return ownerSelf
+	case r.QueueManager != "":
+		return ownerOther
+	case slices.Contains(r.Comment[:], queueManager), containsWord(r.Text, queueManager):
+		return ownerSelf
+	}
+	return ownerUnknown
+}
+
+// BelongsTo reports whether the record's queue manager field is queueManager or, if it
+// has none, its message names queueManager.
+func (r Record) BelongsTo(queueManager string) bool { return r.owner(queueManager) == ownerSelf }
+
+var numberPattern = regexp.MustCompile(`\d+`)
+
+// statistics parses the created, reused and deleted counts of AMQ7490. They are in this
+// order in every language seen.
+func (r Record) statistics() (numbers [3]int64, found bool) {
+	_, text, _ := strings.Cut(r.Text, ":")
+	digits := numberPattern.FindAllString(text, -1)
+	if len(digits) != len(numbers) {
+		return numbers, false
+	}
+	for i, number := range digits {
+		n, err := strconv.ParseInt(number, 10, 64)
+		if err != nil {
+			return numbers, false
+		}
+		numbers[i] = n
+	}
+	return numbers, true
+}
+
+var percentPattern = regexp.MustCompile(`(\d+(?:[.,]\d+)?)[ \x{a0}]?%`)
+
+// percent parses the file system usage in AMQ5782: from its insert, or else from the last
+// percentage in the text, because the path may contain a percent sign.
+func (r Record) percent() (float64, bool) {
+	number := r.Arith[0]
+	if found := percentPattern.FindAllStringSubmatch(r.Text, -1); number == "" && found != nil {
+		number = found[len(found)-1][1]
+	}
+	n, err := strconv.ParseFloat(strings.Replace(number, ",", ".", 1), 64)
+	return n, err == nil && n >= 0 && n <= 100
+}
+
+// quotedPath returns the first text in single quotes.
+func quotedPath(text string) (string, bool) {
+	_, rest, found := strings.Cut(text, "'")
+	path, _, closed := strings.Cut(rest, "'")
+	return path, found && closed
+}

@@ -1,0 +1,434 @@
+package idcams
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// Parse parses the output of LISTCAT. It returns an [*Error] if the listing or one of its
+// lines is truncated, because values or entries could then be missing.
+func Read /*rename:Read:Parse*/ (body []byte) (Listing, error) {
+	r := parser{interned: map[string]string{}}
+	for line := range strings.SplitSeq(string(body), "\n") { // ToUpper replaces invalid UTF-8
+		r.lineNumber++
+		if err := r.parseLine(blankControlChar(strings.TrimRight(strings.ToUpper(line), " \r\t\f"))); err != nil { // ToUpper replaces invalid UTF-8
+			return Listing{}, err
+		}
+	}
+	switch {
+	case r.pendingField != "":
+		return Listing{}, r.missingValueError()
+	case !r.complete:
+		return Listing{}, &Error{r.lineNumber, "listing is truncated: no completion message"}
+	}
+	for i := range r.clusters {
+		r.clusters[i].Constraint = r.clusters[i].inferConstraintRemoval()
+	}
+	r.listing.Clusters = r.clusters
+	return r.listing, nil
+}
+
+type parser struct {
+	listing    Listing
+	clusters   []Cluster
+	lineNumber int // from 1
+	complete   bool
+
+	nonVSAM  *NonVSAM // current entry, if it is non-VSAM
+	cluster  *Cluster
+	volumes  *[]Volume
+	inVolume bool // fields belong to the last element of volumes
+
+	pendingField string // field whose value is expected on the next line
+	pendingLine  int    // line number of pendingField
+
+	words    []string // reused storage for the words of a line
+	interned map[string]string
+}
+
+// intern returns a shared copy of value, so that the result does not keep the input in
+// memory.
+func (r *parser) intern(value string) string {
+	shared, ok := r.interned[value]
+	if !ok {
+		shared = strings.Clone(value)
+		r.interned[shared] = shared
+	}
+	return shared
+}
+
+// entryKinds are the words that start a new entry.
+var entryKinds = map[string]bool{
+	"NONVSAM": true, "CLUSTER": true, "DATA": true, "INDEX": true, "AIX": true, "PATH": true, "GDG": true, "ALIAS": true, "USERCATALOG": true, "PAGESPACE": true,
+}
+
+var (
+	messageID     = regexp.MustCompile(`^IDC[0-9]{4}[A-Z]\b`)
+	conditionCode = regexp.MustCompile(`CONDITION CODE WAS ([0-9]{1,4})`)
+	notFound      = regexp.MustCompile(`\bENTRY (\S+) NOT FOUND|\bENTRY (\S+) NOT$|\bENTRY (\S+)$`)
+)
+
+// blankControlChar replaces an ASA control character in the first column by a blank.
+func blankControlChar(line string) string {
+	if len(line) > 1 && strings.ContainsRune("01+-", rune(line[0])) && strings.ContainsRune(" ABCDEFGHIJKLMNOPQRSTUVWXYZ", rune(line[1])) {
+		return " " + line[1:]
+	}
+	return line
+}
+
+// splitFields is like strings.Fields but reuses buf, which must be empty. A listing can
+// have hundreds of thousands of lines.
+func splitFields(text string, buf []string) []string {
+	from := -1
+	for i := range len(text) {
+		c := text[i]
+		switch blank := c == ' ' || '\t' <= c && c <= '\r'; {
+		case c >= utf8.RuneSelf:
+			return append(buf[:0], strings.Fields(text)...)
+		case blank && from >= 0:
+			buf = append(buf, text[from:i])
+			from = -1
+		case !blank && from < 0:
+			from = i
+		}
+	}
+	if from >= 0 {
+		buf = append(buf, text[from:])
+	}
+	return buf
+}
+
+func isPageHeading(text string, words int) bool {
+	return words >= 3 && (strings.Contains(text, "IDCAMS  SYSTEM SERVICES") || strings.Contains(text, "LISTING FROM CATALOG"))
+}
+
+func (r *parser) parseLine(text string) error {
+	r.words = splitFields(text, r.words[:0])
+	words := r.words
+	switch {
+	case len(words) == 0 || isPageHeading(text, len(words)):
+		return nil
+	case strings.HasPrefix(words[0], "IDC") && messageID.MatchString(words[0]):
+		return r.addMessage(strings.Clone(words[0]), strings.Join(words[1:], " "))
+	case words[0] == "THE" && strings.HasPrefix(strings.TrimSpace(text), "THE NUMBER OF ENTRIES PROCESSED WAS"):
+		r.complete = true
+		return r.endEntry()
+	}
+	if kind, name, ok := parseEntryStart(words); ok {
+		return r.startEntry(kind, strings.Clone(name))
+	}
+	return r.parseFields(text, words)
+}
+
+// addMessage records a message and extracts missing entries and the condition code.
+func (r *parser) addMessage(id, text string) error {
+	if err := r.endEntry(); err != nil {
+		return err
+	}
+	r.listing.Messages = append(r.listing.Messages, Message{id, text, r.lineNumber})
+	switch id {
+	case "IDC3012I":
+		if match := notFound.FindStringSubmatch(text); match != nil {
+			r.listing.Missing = append(r.listing.Missing, strings.Trim(match[1]+match[2]+match[3], "'"))
+		}
+	case "IDC0001I", "IDC0002I":
+		match := conditionCode.FindStringSubmatch(text)
+		if match == nil {
+			return &Error{r.lineNumber, id + " has no condition code"}
+		}
+		code, _ := strconv.Atoi(match[1]) // the pattern allows only a few digits
+		r.listing.Code, r.listing.HasCode = max(r.listing.Code, code), true
+		r.complete = true
+	}
+	return nil
+}
+
+func (r *parser) endEntry() error {
+	r.nonVSAM, r.cluster, r.volumes, r.inVolume = nil, nil, nil, false
+	if r.pendingField != "" {
+		return r.missingValueError()
+	}
+	return nil
+}
+
+// parseEntryStart parses the first line of an entry: its kind, a separate run of dashes,
+// and its name. Lines under ASSOCIATIONS do not match, because their names directly
+// follow the dashes.
+func parseEntryStart(words []string) (kind, name string, ok bool) {
+	if len(words) == 4 && words[0] == "GDG" && words[1] == "BASE" {
+		words = append([]string{"GDG"}, words[2:]...)
+	}
+	if len(words) != 3 || !entryKinds[words[0]] || strings.Trim(words[1], "-") != "" {
+		return "", "", false
+	}
+	return words[0], words[2], true
+}
+
+// startEntry starts an entry. A data component that follows a cluster is merged into it.
+func (r *parser) startEntry(kind, name string) error {
+	isComponent := kind == "DATA" && r.cluster != nil && r.cluster.Data == ""
+	cluster := r.cluster
+	if err := r.endEntry(); err != nil {
+		return err
+	}
+	if kind != "INDEX" && !isDataSetName(name) {
+		return &Error{r.lineNumber, strconv.Quote(name) + " is not a valid data set name"}
+	}
+	r.complete = false
+	switch {
+	case kind == "NONVSAM":
+		r.listing.NonVSAM = append(r.listing.NonVSAM, NonVSAM{Name: name, Line: r.lineNumber})
+		r.nonVSAM = &r.listing.NonVSAM[len(r.listing.NonVSAM)-1]
+		r.volumes = &r.nonVSAM.Volumes
+	case isComponent:
+		r.cluster, cluster.Data = cluster, name
+		r.volumes = &cluster.Volumes
+	case kind == "CLUSTER", kind == "DATA":
+		r.clusters = append(r.clusters, Cluster{Line: r.lineNumber})
+		r.cluster = &r.clusters[len(r.clusters)-1]
+		r.volumes = &r.cluster.Volumes
+		if kind == "DATA" {
+			r.cluster.Data = name
+		} else {
+			r.cluster.Name = name
+		}
+	}
+	return nil
+}
+
+func (r *parser) missingValueError() error {
+	return &Error{r.pendingLine, fmt.Sprintf("line is truncated: %s has no value", r.pendingField)}
+}
+
+// LISTCAT pads each field (name, dashes, value) to fieldWidth. A shorter numeric field at
+// the end of a long line has been truncated.
+const (
+	fieldWidth = 24
+	longLine   = 70
+)
+
+// fieldSpec describes how to store a field.
+type fieldSpec struct {
+	numeric bool
+	set     func(r *parser, value string)
+}
+
+var fieldSpecs = map[string]fieldSpec{
+	"CREATION":        {set: func(r *parser, value string) { *r.creation() = parseDay(value) }},
+	"EXPIRATION":      {set: func(r *parser, value string) { *r.expiration() = parseExpiration(value) }},
+	"STORAGECLASS":    {set: func(r *parser, value string) { r.classes().Storage = r.intern(value) }},
+	"MANAGEMENTCLASS": {set: func(r *parser, value string) { r.classes().Management = r.intern(value) }},
+	"DATACLASS":       {set: func(r *parser, value string) { r.classes().Data = r.intern(value) }},
+	"IN-CAT":          {set: func(r *parser, value string) { r.setCatalog(r.intern(value)) }},
+
+	"SPACE-TYPE": {set: func(r *parser, value string) { r.currentCluster().SpaceType = r.intern(value) }},
+	"SPACE-PRI":  {true, func(r *parser, value string) { r.currentCluster().Primary = parseNumber(value) }},
+	"SPACE-SEC":  {true, func(r *parser, value string) { r.currentCluster().Secondary = parseNumber(value) }},
+	"EXTENTS":    {true, func(r *parser, value string) { r.currentCluster().Extents = parseNumber(value) }},
+	"CISIZE":     {true, func(r *parser, value string) { r.currentCluster().CISize = parseNumber(value) }},
+	"HI-A-RBA":   {true, func(r *parser, value string) { *r.sizeField(true) = parseNumber(value) }},
+	"HI-U-RBA":   {true, func(r *parser, value string) { *r.sizeField(false) = parseNumber(value) }},
+
+	"VOLSER":        {set: func(r *parser, value string) { r.startVolume(r.intern(value)) }},
+	"DEVTYPE":       {set: func(r *parser, value string) { r.currentVolume().Device = r.intern(hexDigits(value)) }},
+	"VOLFLAG":       {set: func(r *parser, value string) { r.currentVolume().Flag = r.intern(value) }},
+	"EXTENT-NUMBER": {true, func(r *parser, value string) { r.currentVolume().Extents = parseNumber(value) }},
+	"FSEQN":         {true, func(r *parser, value string) { r.currentVolume().Sequence = parseNumber(value) }},
+}
+
+// parseFields parses the fields and attributes in a line. Lines outside an entry, such as
+// the echoed command and the totals, are ignored.
+func (r *parser) parseFields(text string, words []string) error {
+	if r.pendingField != "" {
+		rest := strings.TrimLeft(words[0], "-")
+		if rest == "" || rest == words[0] && !strings.ContainsRune("0123456789(", rune(rest[0])) && !strings.HasPrefix(rest, "X'") {
+			return r.missingValueError()
+		}
+		words = append([]string{r.pendingField + "--" + rest}, words[1:]...)
+		r.pendingField = ""
+	}
+	for i := 0; i < len(words); i++ {
+		word := words[i]
+		if i+1 < len(words) && strings.HasPrefix(words[i+1], "-") && fieldSpecs[word].set != nil {
+			i++
+			word += " -" + words[i]
+			if strings.Trim(words[i], "-") == "" && i+1 < len(words) {
+				i++
+				word += words[i]
+			}
+		}
+		if err := r.parseField(text, word, i == len(words)-1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseField parses one field or attribute.
+func (r *parser) parseField(text, word string, endsLine bool) error {
+	name, value := splitField(word)
+	spec := fieldSpecs[name]
+	switch {
+	case r.nonVSAM == nil && r.cluster == nil:
+		return nil
+	case spec.set == nil || !strings.Contains(word, "-"):
+		r.parseAttribute(word)
+		return nil
+	case value == "" && endsLine:
+		r.pendingField, r.pendingLine = name, r.lineNumber
+		return nil
+	case value == "" || value == "(NULL)":
+		return nil
+	case spec.numeric && endsLine && len(text) >= longLine && len(word) < fieldWidth:
+		return &Error{r.lineNumber, fmt.Sprintf("line is truncated in field %s", name)}
+	}
+	spec.set(r, value)
+	return nil
+}
+
+// splitField returns the name and value of a field. A long value leaves only one dash
+// between them.
+func splitField(word string) (name, value string) {
+	at := strings.Index(word, "--")
+	if at < 0 {
+		at = strings.LastIndexByte(word, '-')
+	}
+	if at < 0 {
+		return word, ""
+	}
+	return strings.TrimSpace(word[:at]), strings.TrimLeft(word[at:], "-")
+}
+
+// parseAttribute handles a word without a value. ATTRIBUTES lists every attribute that is
+// set, so the others are No.
+func (r *parser) parseAttribute(word string) {
+	c := r.cluster
+	if c == nil {
+		return
+	}
+	if regions, systems, ok := parseShareOptions(word); ok {
+		c.ShareRegions, c.ShareSystems = regions, systems
+		return
+	}
+	switch word {
+	case "ATTRIBUTES":
+		c.Linear, c.Extended, c.Addressable = No, No, No
+	case "LINEAR":
+		c.Linear = Yes
+	case "EXTENDED":
+		c.Extended = Yes
+	case "EXT-ADDR":
+		c.Addressable = Yes
+	case "VOLUME", "VOLUMES", "STATISTICS", "ALLOCATION":
+		r.inVolume = false
+	}
+}
+
+// parseShareOptions parses a word such as SHROPTNS(2,3).
+func parseShareOptions(word string) (regions, systems int, ok bool) {
+	inside, found := strings.CutPrefix(word, "SHROPTNS(")
+	if !found {
+		return 0, 0, false
+	}
+	inside, closed := strings.CutSuffix(inside, ")")
+	first, second, comma := strings.Cut(inside, ",")
+	regions, err := strconv.Atoi(first)
+	systems, systemsErr := strconv.Atoi(second)
+	return regions, systems, closed && comma && err == nil && systemsErr == nil
+}
+
+func (r *parser) creation() *time.Time {
+	if r.nonVSAM != nil {
+		return &r.nonVSAM.Creation
+	}
+	return &r.cluster.Creation
+}
+
+func (r *parser) expiration() *Expiration {
+	if r.nonVSAM != nil {
+		return &r.nonVSAM.Expiration
+	}
+	return &r.cluster.Expiration
+}
+
+func (r *parser) classes() *Classes {
+	if r.nonVSAM != nil {
+		return &r.nonVSAM.Classes
+	}
+	return &r.cluster.Classes
+}
+
+func (r *parser) setCatalog(name string) {
+	if r.nonVSAM != nil {
+		r.nonVSAM.Catalog = name
+	} else {
+		r.cluster.Catalog = name
+	}
+}
+
+// currentCluster returns the current cluster, or a throwaway value if there is none.
+func (r *parser) currentCluster() *Cluster {
+	if r.cluster == nil {
+		return &Cluster{}
+	}
+	return r.cluster
+}
+
+func (r *parser) startVolume(serial string) {
+	*r.volumes = append(*r.volumes, Volume{Serial: serial})
+	r.inVolume = true
+}
+
+// currentVolume returns the current volume, or a throwaway value if there is none.
+func (r *parser) currentVolume() *Volume {
+	if !r.inVolume || len(*r.volumes) == 0 {
+		return &Volume{}
+	}
+	return &(*r.volumes)[len(*r.volumes)-1]
+}
+
+// sizeField returns the destination for HI-A-RBA or HI-U-RBA: the current volume if there
+// is one, otherwise the cluster.
+func (r *parser) sizeField(allocated bool) *Number {
+	switch {
+	case r.inVolume && allocated:
+		return &r.currentVolume().Allocated
+	case r.inVolume:
+		return &r.currentVolume().Used
+	case allocated:
+		return &r.currentCluster().Allocated
+	}
+	return &r.currentCluster().Used
+}
+
+// hexDigits returns the digits of a literal such as X'3010200F'.
+func hexDigits(text string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(text, "X'"), "'")
+}
+
+// parseDay parses a year and day of the year, such as 2026.028. It returns the zero time
+// if text is invalid.
+func parseDay(text string) time.Time {
+	day, err := time.Parse("2006.002", text)
+	if err != nil {
+		return time.Time{}
+	}
+	return day
+}
+
+// parseExpiration parses an expiration date. 0000.000 means none; 1999.365, 1999.366 and
+// the year 9999 mean never (JCL, EXPDT).
+func parseExpiration(text string) Expiration {
+	switch {
+	case text == "0000.000":
+		return Expiration{Known: true}
+	case text == "1999.365", text == "1999.366", strings.HasPrefix(text, "9999."):
+		return Expiration{Known: true, Never: true}
+	}
+	day := parseDay(text)
+	return Expiration{Known: !day.IsZero(), Day: day}
+}

@@ -1,0 +1,336 @@
+package mqsc
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// maxDepth limits the nesting of parentheses in an unquoted value, such as
+// 10.0.0.42(1414).
+const maxDepth = 16
+
+// ParseCommand parses exactly one command, optionally surrounded by comments and blank
+// lines. Anything else, in particular a second command, is an [*Error].
+func ParseCommand(text string) (Command, error) {
+	var found Command
+	count := 0
+	err := forEachCommand(text, func(r *commandParser, command Command, at int) error {
+		if count++; count > 1 {
+			r.pos = at
+			return r.fail("unexpected second command")
+		}
+		found = command
+		return nil
+	})
+	if err == nil && count == 0 {
+		err = &Error{1, 1, "no command found"}
+	}
+	if err != nil {
+		return Command{}, err
+	}
+	return found, nil
+}
+
+// forEachCommand calls visit with each command and its offset in the logical line.
+func forEachCommand(text string, visit func(*commandParser, Command, int) error) error {
+	for _, line := range joinLines(text, false) {
+		if line.err != nil {
+			return line.err
+		}
+		r := &commandParser{logicalLine: line}
+		for r.next() {
+			at := r.pos
+			command, err := r.command()
+			if err == nil {
+				err = visit(r, command, at)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// commandParser parses the commands in one logical line.
+type commandParser struct {
+	logicalLine
+	pos    int
+	script bool // commas count as blanks, and non-ASCII letters need no quotes
+}
+
+// next skips blanks and semicolons and reports whether a command follows.
+func (r *commandParser) next() bool {
+	for r.skipBlanks(); r.peek() == ';'; r.skipBlanks() {
+		r.pos++
+	}
+	return r.pos < len(r.text)
+}
+
+func (r *commandParser) command() (Command, error) {
+	verb, err := r.keyword()
+	if err != nil {
+		return Command{}, err
+	}
+	command := Command{Verb: verb}
+	for {
+		separated := r.skipBlanks()
+		if c := r.peek(); c == 0 || c == ';' {
+			return command, nil
+		}
+		if !separated && len(command.Params) == 0 {
+			return Command{}, r.fail("missing blank after the verb")
+		}
+		param, err := r.param()
+		if err != nil {
+			return Command{}, err
+		}
+		command.Params = append(command.Params, param)
+	}
+}
+
+// param parses KEYWORD or KEYWORD(values). Blanks may precede the parenthesis.
+func (r *commandParser) param() (Param, error) {
+	keyword, err := r.keyword()
+	if err != nil {
+		return Param{}, err
+	}
+	saved := r.pos
+	if r.skipBlanks(); r.peek() != '(' {
+		r.pos = saved
+		return Param{Keyword: keyword}, nil
+	}
+	values, err := r.values()
+	return Param{keyword, values}, err
+}
+
+// keyword parses a letter followed by letters and digits.
+func (r *commandParser) keyword() (string, error) {
+	start := r.pos
+	var b strings.Builder
+	for c := upperASCII(r.peek()); 'A' <= c && c <= 'Z' || r.pos > start && '0' <= c && c <= '9'; c = upperASCII(r.peek()) {
+		b.WriteRune(c)
+		r.pos++
+	}
+	if b.Len() == 0 {
+		return "", r.fail("expected a keyword")
+	}
+	return b.String(), nil
+}
+
+// values parses ( value ... ), separated by blanks or single commas.
+func (r *commandParser) values() ([]string, error) {
+	open := r.pos
+	r.pos++
+	values := []string{}
+	separated := true
+	for {
+		separated = r.skipBlanks() || separated
+		switch c := r.peek(); {
+		case c == 0:
+			r.pos = open
+			return nil, r.fail("missing closing parenthesis")
+		case c == ')':
+			r.pos++
+			return values, nil
+		case c == ',' && len(values) > 0:
+			r.pos++
+			if r.skipBlanks(); r.peek() == ',' || r.peek() == ')' {
+				return nil, r.fail("expected a value")
+			}
+			separated = true
+			continue
+		case !separated:
+			return nil, r.fail("missing comma or blank between values")
+		}
+		value, err := r.value()
+		if err != nil {
+			return nil, err
+		}
+		values, separated = append(values, value), false
+	}
+}
+
+func (r *commandParser) value() (string, error) {
+	if r.peek() == '\'' {
+		return r.quoted()
+	}
+	var b strings.Builder
+	depth := 0
+	for c := r.peek(); isValueChar(c) || r.script && c >= '\u00a0' || c == '(' || c == ')' && depth > 0; c = r.peek() {
+		switch c {
+		case '(':
+			depth++
+		case ')':
+			depth--
+		}
+		if depth > maxDepth {
+			return "", r.fail("parentheses are nested too deeply")
+		}
+		b.WriteRune(upperASCII(c))
+		r.pos++
+	}
+	switch {
+	case b.Len() == 0:
+		return "", r.fail("expected a value")
+	case depth > 0:
+		return "", r.fail("missing closing parenthesis")
+	}
+	return b.String(), nil
+}
+
+// quoted parses a quoted string, in which a doubled quote stands for one.
+func (r *commandParser) quoted() (string, error) {
+	open := r.pos
+	var b strings.Builder
+	for r.pos++; r.pos < len(r.text); r.pos++ {
+		if r.text[r.pos] != '\'' {
+			b.WriteRune(r.text[r.pos])
+			continue
+		}
+		if r.pos++; r.peek() != '\'' {
+			return b.String(), nil
+		}
+		b.WriteByte('\'')
+	}
+	r.pos = open
+	return "", r.fail("unterminated string")
+}
+
+// peek returns the next character, or 0 at the end.
+func (r *commandParser) peek() rune {
+	if r.pos < len(r.text) {
+		return r.text[r.pos]
+	}
+	return 0
+}
+
+// skipBlanks skips blanks and reports whether there were any. In a script, an unquoted
+// comma counts as a blank ("Rules for using MQSC commands"); in a command to be sent, it
+// may only separate values.
+func (r *commandParser) skipBlanks() bool {
+	start := r.pos
+	for r.pos < len(r.text) && (isBlankRune(r.text[r.pos]) || r.script && r.text[r.pos] == ',') {
+		r.pos++
+	}
+	return r.pos > start
+}
+
+// fail returns an error at the current position.
+func (r *commandParser) fail(text string) *Error {
+	at := r.end
+	if r.pos < len(r.at) {
+		at = r.at[r.pos]
+	}
+	return &Error{at.line, at.column, text}
+}
+
+// position is a 1-based position in the source text.
+type position struct{ line, column int }
+
+// logicalLine is a line joined with its continuation lines. at[i] is the source position
+// of text[i].
+type logicalLine struct {
+	text []rune
+	at   []position
+	end  position
+	err  *Error // first error in the line, or nil
+}
+
+// lineJoiner joins physical lines into logical ones.
+type lineJoiner struct {
+	script   bool // use the lenient rules for script files
+	done     []logicalLine
+	current  logicalLine
+	inQuotes bool
+	sign     rune // + or - if the previous line is continued, else 0
+}
+
+// joinLines splits text into non-blank logical lines. A line that ends in + continues at
+// the first non-blank character of the next line; one that ends in - continues at its
+// first column. A line that starts with an asterisk is a comment, even between continued
+// lines, where dmpmqcfg writes read-only attributes ("Rules for using MQSC commands").
+//
+// In a script, blank lines between continued lines are skipped ("MQSC input file syntax")
+// and comments are not validated. In a command to be sent, a blank line ends the command,
+// because not every MQSC processor continues past it.
+func joinLines(text string, script bool) []logicalLine {
+	if !utf8.ValidString(text) {
+		return []logicalLine{{err: &Error{1, 1, "invalid UTF-8"}}}
+	}
+	j := lineJoiner{script: script}
+	for i, line := range strings.Split(text, "\n") {
+		j.add([]rune(strings.TrimSuffix(line, "\r")), i+1)
+	}
+	if j.sign != 0 {
+		j.fail(j.current.end, "missing continuation line")
+		j.finish()
+	}
+	return j.done
+}
+
+func (j *lineJoiner) add(line []rune, lineNumber int) {
+	start, end := 0, len(line)
+	for start < len(line) && isBlankRune(line[start]) {
+		start++
+	}
+	comment := start < len(line) && line[start] == '*' && !j.inQuotes
+	if j.script && (comment || start == len(line) && j.sign != 0) {
+		return
+	}
+	for i, c := range line {
+		if c != '\t' && (c < ' ' || 0x7f <= c && c <= 0x9f || c == '\u2028' || c == '\u2029') {
+			j.fail(position{lineNumber, i + 1}, "unexpected control character")
+			break
+		}
+	}
+	if comment {
+		if j.current.err != nil && j.sign == 0 { // the error is in the comment itself
+			j.finish()
+		}
+		return
+	}
+	if j.sign != '+' {
+		start = 0
+	}
+	for end > 0 && isBlankRune(line[end-1]) {
+		end--
+	}
+	j.sign = 0
+	if end > start && (line[end-1] == '+' || line[end-1] == '-') {
+		j.sign = line[end-1]
+		end--
+	} else {
+		end = len(line)
+	}
+	j.appendText(line, start, end, lineNumber)
+}
+
+// appendText appends line[start:end] to the current logical line.
+func (j *lineJoiner) appendText(line []rune, start, end, lineNumber int) {
+	for i := start; i < end; i++ {
+		j.inQuotes = j.inQuotes != (line[i] == '\'')
+		j.current.text = append(j.current.text, line[i])
+		j.current.at = append(j.current.at, position{lineNumber, i + 1})
+	}
+	j.current.end = position{lineNumber, len(line) + 1}
+	if j.sign == 0 {
+		j.finish()
+	}
+}
+
+// fail records the first error in the current logical line.
+func (j *lineJoiner) fail(at position, text string) {
+	if j.current.err == nil {
+		j.current.err = &Error{at.line, at.column, text}
+	}
+}
+
+func (j *lineJoiner) finish() {
+	if j.current.err != nil || strings.Trim(string(j.current.text), " \t") != "" {
+		j.done = append(j.done, j.current)
+	}
+	j.current, j.inQuotes = logicalLine{}, false
+}
+
+func isBlankRune(c rune) bool { return c == ' ' || c == '\t' }

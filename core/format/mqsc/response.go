@@ -1,0 +1,85 @@
+package mqsc
+
+import "strings"
+
+// Response is the output of a queue manager: the objects it displayed and all its
+// messages, including those that introduce an object, in order.
+type Answer /*rename:Answer:Response*/ struct {
+	Objects  []Object
+	Messages []Message
+}
+
+// Object holds the attributes of a displayed object. Message is the ID of the message
+// that introduced it, such as AMQ8409I, or empty.
+type Object struct {
+	Message    string
+	Attributes []Attribute
+}
+
+// Attribute is NAME(value), or a bare NAME such as CURRENT. Value has no surrounding
+// blanks or quotes.
+type Attribute struct {
+	Name, Value string
+	Bare        bool
+}
+
+// Message is a message: its ID as printed, the rest of its first line, and any following
+// lines that are not attributes, such as the tables of DISPLAY USAGE.
+type Message struct {
+	ID    string
+	Text  string
+	Lines []string
+}
+
+// Get returns the value of the first attribute with the given name, ignoring case, and
+// whether it was printed. The value of NAME( ) or a bare NAME is empty.
+func (o Object) Get(name string) (string, bool) {
+	for _, attribute := range o.Attributes {
+		if strings.EqualFold(attribute.Name, name) {
+			return attribute.Value, true
+		}
+	}
+	return "", false
+}
+
+// List returns the elements of a value that is separated by commas or blanks, such as
+// LOGS(QMBK, QMA1). It is empty if the attribute is empty or absent.
+func (o Object) List(name string) []string {
+	value, _ := o.Get(name)
+	return strings.FieldsFunc(value, func(c rune) bool { return c == ',' || c == ' ' || c == '\t' })
+}
+
+// Is reports whether the message has the given ID, ignoring the severity letter: MQ 7.x
+// prints AMQ8409, and 9.1 prints AMQ8409I.
+func (m Message) Is(id string) bool { return baseID(m.ID) == baseID(id) }
+
+// baseID removes the severity letter from a message ID.
+func baseID(id string) string { return id[:min(len(id), 7)] }
+
+// Message returns the first message with the given ID, ignoring the severity letter.
+func (a Answer) Message(id string) (Message, bool) {
+	for _, message := range a.Messages {
+		if message.Is(id) {
+			return message, true
+		}
+	}
+	return Message{}, false
+}
+
+func (a Answer) hasAny(ids ...string) bool {
+	for _, id := range ids {
+		if _, found := a.Message(id); found {
+			return true
+		}
+	}
+	return false
+}
+
+// NotFound reports whether nothing matched the command: AMQ8147 (object), AMQ8420
+// (channel status), AMQ8884 (channel authentication record) or CSQM297I.
+func (a Answer) NotFound() bool { return a.hasAny("AMQ8147", "AMQ8420", "AMQ8884", "CSQM297") }
+
+// SyntaxError reports whether the queue manager could not parse the command: AMQ8405
+// (despite its severity I) or AMQ8406. Older releases respond this way to attributes that
+// they do not support.
+func (a Answer) SyntaxError() bool { return a.hasAny("AMQ8405", "AMQ8406") }
