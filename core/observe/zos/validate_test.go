@@ -135,9 +135,9 @@ func TestIncompleteUsageReport(t *testing.T) {
 	}{
 		"complete":                 {complete + normal, true, ""},
 		"nothing active":           {strings.Replace(complete, unit, "", 1), true, ""},
-		"reworded row":             {strings.Replace(complete, "unit of work", "UR", 1), false, "a row that is not known"},
-		"wrapped row label":        {strings.Replace(complete, "unit of work", "unit\n of work", 1), false, "a row that is not known"},
-		"unknown row":              {strings.Replace(complete, end, "Log, shunted  000000041000\n"+end, 1), false, "a row that is not known"},
+		"reworded row":             {strings.Replace(complete, "unit of work", "UR", 1), false, "an unrecognized row"},
+		"wrapped row label":        {strings.Replace(complete, "unit of work", "unit\n of work", 1), false, "an unrecognized row"},
+		"unknown row":              {strings.Replace(complete, end, "Log, shunted  000000041000\n"+end, 1), false, "an unrecognized row"},
 		"rows of page sets":        {strings.Replace(complete, unit, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unit, 1), true, ""},
 		"truncated report":         {head + unit, false, "report CSQI070I is truncated"},
 		"no end line":              {strings.Replace(complete, end, "", 1), false, "report CSQI070I is truncated"},
